@@ -2,6 +2,7 @@ package dev.plinth.keyspaces.catalog;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.Arrays;
 import java.util.HashSet;
@@ -128,13 +129,13 @@ public final class NameRules {
         return address.port() == 0 && address.serverNames().isEmpty();
     }
 
-    /** Quotes a name for an error message, shortened and without control characters. */
+    /** Quotes a name for an error message, shortened and escaped. */
     static String quoted(String text) {
         String start =
                 text.length() > QUOTED_LENGTH_MAX
                         ? text.substring(0, QUOTED_LENGTH_MAX) + "..."
                         : text;
-        return '"' + CONTROL.matcher(start).replaceAll("?") + '"';
+        return '"' + SafeText.of(start) + '"';
     }
 
     static RefusedException refused(String reason) {

@@ -137,7 +137,8 @@ public final class AutopilotControl {
     }
 
     private static String name(Member member) {
-        return ResultFormat.escape(member.name().isEmpty() ? member.id() : member.name());
+        return ResultFormat.showEnds(
+                ResultFormat.escape(member.name().isEmpty() ? member.id() : member.name()));
     }
 
     private static String state(Member member) {

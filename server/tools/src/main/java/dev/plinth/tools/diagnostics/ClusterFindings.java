@@ -40,14 +40,15 @@ record ClusterFindings(Severity level, List<MergedFinding> findings) {
      * Combines what the members have found, and adds what no member can see alone.
      *
      * @param examined the findings of each examined member, by its ID
-     * @param unexaminedWarnings findings about endpoints that could not be examined
+     * @param outsideFindings findings about endpoints that could not be examined, and about
+     *     differences between members
      */
     static ClusterFindings of(
             List<Member> members,
             Map<String, MemberFindings> examined,
-            List<Diagnosis> unexaminedWarnings) {
+            List<Diagnosis> outsideFindings) {
         Map<Diagnosis, List<String>> membersByFinding = new LinkedHashMap<>();
-        for (Diagnosis finding : clusterWideFindings(members, examined, unexaminedWarnings)) {
+        for (Diagnosis finding : clusterWideFindings(members, examined, outsideFindings)) {
             membersByFinding.put(finding, new ArrayList<>());
         }
         examined.forEach((id, memberFindings) -> {
@@ -108,8 +109,8 @@ record ClusterFindings(Severity level, List<MergedFinding> findings) {
     private static List<Diagnosis> clusterWideFindings(
             List<Member> members,
             Map<String, MemberFindings> examined,
-            List<Diagnosis> unexaminedWarnings) {
-        List<Diagnosis> findings = new ArrayList<>(unexaminedWarnings);
+            List<Diagnosis> outsideFindings) {
+        List<Diagnosis> findings = new ArrayList<>(outsideFindings);
         findings.addAll(BackupFindings.of(members, examined));
         long voters = members.stream().filter(member -> !member.getIsLearner()).count();
         if (voters > 0 && voters % 2 == 0) {
@@ -131,7 +132,7 @@ record ClusterFindings(Severity level, List<MergedFinding> findings) {
                                 Severity.NOTE,
                                 "members",
                                 memberName(MemberIds.text(member.getID()), members)
-                                        + " is a learner",
+                                        + " is a learner, and not a replica",
                                 "If it is meant to vote: plinth ctl member promote "
                                         + MemberIds.text(member.getID())));
             }
@@ -181,15 +182,15 @@ record ClusterFindings(Severity level, List<MergedFinding> findings) {
                     "%-8s %-13s %s\n"
                             .formatted(
                                     finding.level().name().toLowerCase(Locale.ROOT),
-                                    ResultFormat.escape(finding.topic()),
-                                    ResultFormat.escape(who + finding.text())));
+                                    ResultFormat.keepEscaped(finding.topic()),
+                                    ResultFormat.keepEscaped(who + finding.text())));
             boolean nextHasSameRemedy =
                     i + 1 < findings.size()
                             && findings.get(i + 1).remedy().equals(finding.remedy());
             if (!finding.remedy().isEmpty() && !nextHasSameRemedy) {
                 text.repeat(' ', 9)
                         .append("-> ")
-                        .append(ResultFormat.escape(finding.remedy()))
+                        .append(ResultFormat.keepEscaped(finding.remedy()))
                         .append('\n');
             }
         }

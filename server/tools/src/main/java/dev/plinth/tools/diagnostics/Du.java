@@ -142,7 +142,7 @@ public final class Du {
     private void print(SpaceReport report) {
         List<List<String>> rows = new ArrayList<>();
         for (Share share : report.prefixes()) {
-            rows.add(row(share, ResultFormat.escape(share.prefix()), report));
+            rows.add(row(share, ResultFormat.keepEscaped(share.prefix()), report));
         }
         if (report.rest().bytes() > 0) {
             rows.add(row(report.rest(), "(others)", report));

@@ -4,7 +4,9 @@ import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.observability.SafeText;
+import dev.plinth.text.RawText;
 import dev.plinth.tools.print.Table;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
@@ -36,19 +38,35 @@ public enum ResultFormat {
         return InsightCalls.encode(document).getValue();
     }
 
-    /**
-     * Escapes unprintable characters. It first undoes any escapes, so that a text that a member has
-     * already escaped stays as it is.
-     */
+    /** Escapes the backslashes and unprintable characters of a text that is not escaped yet. */
     public static String escape(String text) {
+        return SafeText.of(RawText.encode(text));
+    }
+
+    /**
+     * Returns a text that a member has escaped. If the member has left unprintable characters in
+     * it, this escapes them. Never use it for a raw name, in which it would take backslashes for
+     * escapes.
+     */
+    public static String keepEscaped(String text) {
         return SafeText.of(SafeText.unescape(text));
+    }
+
+    /** Escapes a space at either end of an escaped name, which a table's padding would hide. */
+    public static String showEnds(String escaped) {
+        return escaped.replaceAll("^ | \\z", "\\\\x20");
     }
 
     /**
      * Draws a table of numbers, with borders for {@link #TABLE} and otherwise as right-aligned
      * columns. The last column holds names, so that a long name cannot shift the numbers.
      */
-    String draw(List<String> headers, List<List<String>> rows) {
+    String draw(List<String> headers, List<List<String>> cells) {
+        List<List<String>> rows = new ArrayList<>();
+        for (List<String> row : cells) {
+            rows.add(new ArrayList<>(row.subList(0, row.size() - 1)));
+            rows.getLast().add(showEnds(row.getLast()));
+        }
         if (this == TABLE) {
             return Table.draw(headers, rows);
         }

@@ -60,7 +60,7 @@ record SlowCallTables(List<MemberSlowCalls> members, List<String> missing) {
         boolean hasTable = false;
         for (MemberSlowCalls member : members) {
             SlowCallReport report = member.slowCalls();
-            text.append(ResultFormat.escape(member.name()))
+            text.append(ResultFormat.keepEscaped(member.name()))
                     .append(": ")
                     .append(summary(report))
                     .append('\n');
@@ -69,7 +69,7 @@ record SlowCallTables(List<MemberSlowCalls> members, List<String> missing) {
                 text.append(tables(report, layout)).append('\n');
             }
         }
-        missing.forEach(reason -> text.append(ResultFormat.escape(reason)).append('\n'));
+        missing.forEach(reason -> text.append(ResultFormat.keepEscaped(reason)).append('\n'));
         return text + (hasTable ? LEGEND : "");
     }
 
@@ -114,7 +114,7 @@ record SlowCallTables(List<MemberSlowCalls> members, List<String> missing) {
                 Amounts.percent(row.share()),
                 formatMillis(row.callMillis()),
                 formatMillis(row.causeMillis()),
-                ResultFormat.escape(
+                ResultFormat.keepEscaped(
                         row.cause()
                                 + (concurrentActivities.isEmpty()
                                         ? ""
@@ -126,7 +126,7 @@ record SlowCallTables(List<MemberSlowCalls> members, List<String> missing) {
                 Amounts.percent(row.share()),
                 Amounts.percent(row.shareOfTime()),
                 formatMillis(row.millisPerSecond()),
-                ResultFormat.escape(row.activity()) + (row.isSampled() ? " *" : ""));
+                ResultFormat.keepEscaped(row.activity()) + (row.isSampled() ? " *" : ""));
     }
 
     private static String formatMillis(double millis) {

@@ -263,7 +263,7 @@ public final class Top {
                                     Amounts.count((double) row.watchers()),
                                     row.name().isEmpty()
                                             ? labelIfNameless
-                                            : ResultFormat.escape(row.name()))));
+                                            : ResultFormat.keepEscaped(row.name()))));
         }
         return layout.draw(
                 withWaitColumn(

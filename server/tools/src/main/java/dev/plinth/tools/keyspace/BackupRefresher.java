@@ -57,7 +57,7 @@ record BackupRefresher(Invocation invocation, MemberConnections connections) {
                 } catch (CallFailure e) {
                     invocation.warn(
                             "cannot back up its present state first: "
-                                    + ResultFormat.escape(e.text()));
+                                    + ResultFormat.keepEscaped(e.text()));
                     return false;
                 }
             }

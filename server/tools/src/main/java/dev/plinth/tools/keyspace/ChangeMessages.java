@@ -90,7 +90,15 @@ record ChangeMessages(Console console, ResultFormat layout) {
             lines.add(
                     "The main store now admits only listed names. List those of its other clients with plinth ctl keyspace update main.");
         }
-        lines.addAll(outcome.gains());
+        printEscaped(lines);
+        outcome.gains().stream().map(ResultFormat::keepEscaped).forEach(console::println);
+        printEscaped(formerFilesAdvice(outcome));
+    }
+
+    private static List<String> formerFilesAdvice(Outcome outcome) {
+        KeyspaceEntry keyspace = outcome.keyspace();
+        KeyspaceEntry former = outcome.former();
+        List<String> lines = new ArrayList<>();
         if (former != null && former.isOrphan()) {
             // An orphan is only a record from a snapshot of the main store. It has never run in
             // this cluster, so undelete would refuse it.
@@ -114,6 +122,10 @@ record ChangeMessages(Console console, ResultFormat layout) {
                 lines.add("That takes the revision back too, so restart its clients afterwards.");
             }
         }
+        return lines;
+    }
+
+    private void printEscaped(List<String> lines) {
         lines.forEach(line -> console.println(ResultFormat.escape(line)));
     }
 
@@ -124,7 +136,7 @@ record ChangeMessages(Console console, ResultFormat layout) {
                         : ResultFormat.escape("The main store has " + names(main) + "."));
         // The JSON document has only the names, so the other lines go to the error stream.
         Consumer<String> out = layout == ResultFormat.JSON ? console::error : console::println;
-        outcome.gains().stream().map(ResultFormat::escape).forEach(out);
+        outcome.gains().stream().map(ResultFormat::keepEscaped).forEach(out);
     }
 
     private static List<String> connectionAdvice(Address address, List<String> endpoints) {

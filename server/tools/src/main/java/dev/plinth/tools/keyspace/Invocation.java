@@ -81,7 +81,7 @@ public record Invocation(
      * Escapes unprintable characters, but keeps the line breaks that a member's message may have.
      */
     private static String escapeLines(String text) {
-        return text.lines().map(ResultFormat::escape).collect(Collectors.joining("\n"));
+        return text.lines().map(ResultFormat::keepEscaped).collect(Collectors.joining("\n"));
     }
 
     /** Returns a copy for another keyspace, for commands that work through all of them. */

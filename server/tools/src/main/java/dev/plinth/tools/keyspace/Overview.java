@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.ToLongFunction;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -109,13 +110,13 @@ record Overview(Invocation invocation, MemberConnections connections, ResultForm
     private static List<String> row(
             String name, String id, Address address, String quota, String state) {
         return List.of(
-                name,
-                id,
+                cell(name),
+                cell(id),
                 address.port() == 0 ? NONE : String.valueOf(address.port()),
                 joined(address.serverNames()),
                 joined(address.clientNames()),
                 quota,
-                state);
+                cell(state));
     }
 
     private void warnIfStale(MemberReport report) {
@@ -200,7 +201,7 @@ record Overview(Invocation invocation, MemberConnections connections, ResultForm
     private static List<String> summaryRow(KeyspaceStatus status) {
         boolean isRunning = status.replicas().anyMatch(ReplicaReport::isRunning);
         return List.of(
-                status.keyspace().name(),
+                cell(status.keyspace().name()),
                 lowerCaseName(status.health()),
                 joined(
                         status.members().stream()
@@ -234,11 +235,11 @@ record Overview(Invocation invocation, MemberConnections connections, ResultForm
         ReplicaReport replica = member.replica();
         if (replica == null || !replica.isRunning()) {
             String role = replica == null ? "unknown" : lowerCaseName(replica.role());
-            return List.of(member.name(), NONE, role, NONE, NONE, NONE, NONE);
+            return List.of(cell(member.name()), NONE, role, NONE, NONE, NONE, NONE);
         }
         return List.of(
-                member.name(),
-                replica.id(),
+                cell(member.name()),
+                cell(replica.id()),
                 lowerCaseName(replica.role()),
                 String.valueOf(replica.revision()),
                 sizeText(replica.sizeBytes()),
@@ -246,9 +247,8 @@ record Overview(Invocation invocation, MemberConnections connections, ResultForm
                 joined(replica.alarms()));
     }
 
-    private void printTable(List<String> headers, List<List<String>> cells) {
-        List<List<String>> rows =
-                cells.stream().map(row -> row.stream().map(ResultFormat::escape).toList()).toList();
+    /** Prints a table. Each cell with a name must come from {@link #cell} or {@link #joined}. */
+    private void printTable(List<String> headers, List<List<String>> rows) {
         if (layout == ResultFormat.TABLE) {
             invocation.console().print(Table.draw(headers, rows));
             return;
@@ -282,7 +282,16 @@ record Overview(Invocation invocation, MemberConnections connections, ResultForm
         return bytes <= 0 ? NONE : Amounts.bytes((double) bytes);
     }
 
-    private static String joined(List<String> names) {
-        return names.isEmpty() ? NONE : String.join(",", names);
+    private static String cell(String name) {
+        return name.equals(NONE) ? "\\x2d" : ResultFormat.showEnds(ResultFormat.escape(name));
+    }
+
+    /** Joins names with commas. A name from a certificate may itself contain one. */
+    static String joined(List<String> names) {
+        return names.isEmpty()
+                ? NONE
+                : names.stream()
+                        .map(name -> cell(name).replace(",", "\\x2c"))
+                        .collect(Collectors.joining(","));
     }
 }

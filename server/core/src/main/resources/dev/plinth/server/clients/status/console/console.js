@@ -1,6 +1,7 @@
 // What the member says of itself, asked again every other second while the page is looked at.
 import { call, logIn, logOut, page, wantsLogin } from './calls.js';
 import { histogram, labelValues, observations, parseMetrics, quantile, series, total } from './metrics.js';
+import { nameText } from './values.js';
 import { byId, bytes, duration, element, facts, grouped, hexId, number, short, table } from './view.js';
 import './insight.js';
 import './keys.js';
@@ -128,7 +129,7 @@ function showMembers(members, status, metrics) {
   };
   table(byId('members'), ['Name', short('Id'), short('Role'), short('State'),
     ...(leads ? [number('Entries behind')] : []), 'Clients', 'Peers'],
-  members.map((member) => [member.name || '–', hexId(member.ID), roleOf(member, status.leader), state(member),
+  members.map((member) => [nameText(member.name || '–'), hexId(member.ID), roleOf(member, status.leader), state(member),
     ...(leads ? [behind(member)] : []), addresses(member.clientURLs || []), (member.peerURLs || []).join(' ')]));
   byId('members-note').textContent = leads || members.length < 2 ? ''
     : 'How far each member’s log reaches is known to the leader: see its console.';

@@ -1,6 +1,7 @@
 // Who takes the space, who makes the load, and what is wrong: the calls of plinth ctl du, top and doctor.
 // The member sends keys and names as escaped text, and they only ever become text nodes here.
 import { call } from './calls.js';
+import { withEnds } from './values.js';
 import { byId, bytes, duration, element, grouped, linkButton, number, short, table } from './view.js';
 
 const LOAD_ROWS = 5;
@@ -15,7 +16,7 @@ function share(part) {
 
 /** A button that looks into a folder; other names are only text. */
 const folder = (name, field, form) => (name.endsWith('/')
-  ? linkButton(name, () => { byId(field).value = name; byId(form).requestSubmit(); }) : name);
+  ? linkButton(withEnds(name), () => { byId(field).value = name; byId(form).requestSubmit(); }) : withEnds(name));
 
 function tell(output, text, isBad) {
   byId(output).textContent = text;
@@ -66,7 +67,7 @@ function showLoad(report) {
       share(Math.max(...['calls', 'receivedBytes', 'sentBytes', 'nanos'].map((name) => one[name] / (total[name] || 1)))),
       calls(one.calls), calls(one.failed), bytes(Math.round(rate(one.receivedBytes))), bytes(Math.round(rate(one.sentBytes))),
       one.calls ? duration(one.nanos / 1e9 / one.calls) : '–', grouped(one.watchers)]));
-  const or = (words) => (name) => name || element('span', words, 'soft');
+  const or = (words) => (name) => withEnds(name) || element('span', words, 'soft');
   show('top-users', 'User or certificate', report.users, or('no name'));
   show('top-addresses', 'Address', report.addresses, or('unknown'));
   show('top-prefixes', 'Prefix', report.prefixes, (name) => (name ? folder(name, 'top-prefix', 'top') : or('no key')(name)));

@@ -1,6 +1,6 @@
 // The browser of keys: names by prefix, a page at a time; a value and its past when it is chosen.
 import { call } from './calls.js';
-import { base64Of, bytesOf, decoded, keyText, prefixEnd } from './values.js';
+import { base64Of, bytesOf, decoded, keyBytes, keyText, prefixEnd } from './values.js';
 import { byId, grouped, hexId, linkButton, number, short, table } from './view.js';
 
 const PAGE_KEYS = 100;
@@ -30,7 +30,7 @@ async function list(from) {
     linkButton(keyText(bytesOf(pair.key)), () => guarded(() => choose(pair.key, listing.revision))),
     grouped(pair.create_revision), grouped(pair.mod_revision), grouped(pair.version),
     pair.lease ? hexId(pair.lease) : '']));
-  listing.next = pairs.length ? Uint8Array.of(...bytesOf(pairs[pairs.length - 1].key), 0) : undefined;
+  listing.next = pairs.length ? Uint8Array.from([...bytesOf(pairs[pairs.length - 1].key), 0]) : undefined;
   byId('more').hidden = !response.more;
 }
 
@@ -70,7 +70,7 @@ async function guarded(action) {
 
 byId('browse').onsubmit = (event) => {
   event.preventDefault();
-  const prefix = new TextEncoder().encode(byId('prefix').value);
+  const prefix = keyBytes(byId('prefix').value);
   listing = { end: prefixEnd(prefix), shown: 0, count: 0 };
   byId('pair').hidden = true;
   return guarded(() => list(prefix.length ? prefix : FIRST_KEY));

@@ -7,7 +7,7 @@ const SHOWN_MAX = 50;
 const KEYS_SHOWN_MAX = 5;
 
 function keysText(keys) {
-  const names = keys.slice(0, KEYS_SHOWN_MAX).map((key) => keyText(bytesOf(key)));
+  const names = keys.slice(0, KEYS_SHOWN_MAX).map((key) => keyText(bytesOf(key)).replaceAll(', ', ',\\x20'));
   return names.join(', ') + (keys.length > KEYS_SHOWN_MAX ? ` and ${keys.length - KEYS_SHOWN_MAX} more` : '');
 }
 

@@ -47,7 +47,8 @@ export function fieldsOf(message) {
     }
     if (value === undefined || at > message.length) return undefined;
     const name = Number(tag >> 3n);
-    fields.set(name, [...(fields.get(name) ?? []), value]);
+    if (!fields.has(name)) fields.set(name, []);
+    fields.get(name).push(value);
   }
   return fields;
 }
