@@ -3,7 +3,6 @@ package dev.plinth.cli;
 import dev.plinth.text.GoInteger;
 import java.math.BigInteger;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
 
 /** Parses numbers like Go's package {@code strconv}, with the same error messages. */
 public final class GoNumbers {
@@ -82,7 +81,7 @@ public final class GoNumbers {
             throws CommandFailure {
         boolean hasSign = text.startsWith("-") || text.startsWith("+");
         BigInteger value =
-                base == BASE_FROM_PREFIX ? GoInteger.parse(text) : parseInBase(text, base);
+                base == BASE_FROM_PREFIX ? GoInteger.parse(text) : GoInteger.parse(text, base);
         if (value == null || (hasSign && function.equals("ParseUint"))) {
             throw syntaxError(function, text);
         }
@@ -90,15 +89,6 @@ public final class GoNumbers {
             throw rangeError(function, text);
         }
         return value.longValue();
-    }
-
-    private static @Nullable BigInteger parseInBase(String text, int base) {
-        try {
-            // Allow only ASCII, because BigInteger would also accept the digits of other scripts.
-            return text.chars().allMatch(c -> c < 0x80) ? new BigInteger(text, base) : null;
-        } catch (NumberFormatException _) {
-            return null;
-        }
     }
 
     private static CommandFailure rangeError(String function, String text) {

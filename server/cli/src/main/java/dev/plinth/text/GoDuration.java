@@ -26,6 +26,9 @@ public final class GoDuration {
                     "m", 60_000_000_000L,
                     "h", 3_600_000_000_000L);
 
+    /** Later digits of a fraction are ignored, as in Go. Converting them takes quadratic time. */
+    private static final int FRACTION_DIGITS_MAX = 40;
+
     private GoDuration() {}
 
     /**
@@ -105,10 +108,14 @@ public final class GoDuration {
      * nanosecond.
      */
     private static long nanos(String number, long unit) {
-        if (number.indexOf('.') < 0) {
+        int dot = number.indexOf('.');
+        if (dot < 0) {
             return Math.multiplyExact(Long.parseLong(number), unit);
         }
-        BigDecimal exact = new BigDecimal(number).multiply(BigDecimal.valueOf(unit));
+        long whole = dot == 0 ? 0 : Long.parseLong(number, 0, dot, 10);
+        String fraction =
+                number.substring(dot, Math.min(number.length(), dot + 1 + FRACTION_DIGITS_MAX));
+        BigDecimal exact = new BigDecimal(whole + fraction).multiply(BigDecimal.valueOf(unit));
         return exact.toBigInteger().longValueExact();
     }
 

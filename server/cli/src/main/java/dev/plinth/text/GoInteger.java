@@ -9,11 +9,17 @@ import org.jspecify.annotations.Nullable;
  * {@code 0}. An underscore may follow the prefix, and separate digits.
  */
 public final class GoInteger {
-    private static final Pattern DIGITS = Pattern.compile("[0-9a-fA-F]+(?:_[0-9a-fA-F]+)*");
+    private static final Pattern DIGITS = Pattern.compile("[0-9a-fA-F]++(?:_[0-9a-fA-F]++)*+");
+
+    /** Converting takes quadratic time. With this many digits, a number fits no 64-bit type. */
+    private static final int DIGITS_MAX = 128;
 
     private GoInteger() {}
 
-    /** Returns null if the text is not an integer. */
+    /**
+     * Returns null if the text is not an integer. Of a number with more than {@value #DIGITS_MAX}
+     * significant digits, the rest is only checked.
+     */
     public static @Nullable BigInteger parse(String text) {
         boolean isSigned = text.startsWith("-") || text.startsWith("+");
         String digits = isSigned ? text.substring(1) : text;
@@ -27,12 +33,22 @@ public final class GoInteger {
         if (!DIGITS.matcher(digits).matches()) {
             return null;
         }
-        try {
-            BigInteger value = new BigInteger(digits.replace("_", ""), radix);
-            return text.startsWith("-") ? value.negate() : value;
-        } catch (NumberFormatException _) {
-            // A digit is too high for the radix.
+        return parse((text.startsWith("-") ? "-" : "") + digits.replace("_", ""), radix);
+    }
+
+    /** Like {@link #parse(String)}, for a sign and ASCII digits without a prefix or underscores. */
+    public static @Nullable BigInteger parse(String text, int radix) {
+        int start = text.startsWith("-") || text.startsWith("+") ? 1 : 0;
+        if (start == text.length()
+                || !text.chars()
+                        .skip(start)
+                        .allMatch(c -> c < 0x80 && Character.digit(c, radix) >= 0)) {
             return null;
         }
+        while (start < text.length() && text.charAt(start) == '0') {
+            start++;
+        }
+        return new BigInteger(
+                text.substring(0, Math.min(text.length(), start + DIGITS_MAX)), radix);
     }
 }

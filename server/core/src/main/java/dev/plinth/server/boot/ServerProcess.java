@@ -33,7 +33,6 @@ import dev.plinth.text.Secrets;
 import dev.plinth.walio.io.IdlePriority;
 import dev.plinth.walio.io.SystemClock;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -169,13 +168,8 @@ final class ServerProcess {
             return config;
         }
         PathEncoding.check("config-file", file);
-        byte[] text;
-        try {
-            text = Files.readAllBytes(Path.of(file));
-        } catch (IOException e) {
-            throw new ConfigException("open " + file + ": cannot be read (" + e.getMessage() + ")");
-        }
-        ServerConfig config = finishConfigAndSetUpLog(ConfigFile.read(text, values.table()));
+        ServerConfig config =
+                finishConfigAndSetUpLog(ConfigFile.read(Path.of(file), values.table()));
         log.info(
                 "loaded server configuration, other configuration command line flags and"
                         + " environment variables will be ignored if provided",

@@ -4,11 +4,15 @@ import static java.nio.charset.StandardCharsets.UTF_16BE;
 import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.plinth.text.BoundedInput;
+import dev.plinth.text.FileErrors;
 import dev.plinth.text.GoDuration;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.nio.charset.Charset;
 import java.nio.charset.CoderResult;
+import java.nio.file.Path;
 import java.util.Iterator;
 import java.util.Locale;
 import java.util.Map;
@@ -20,7 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.LoadSettings;
-import org.snakeyaml.engine.v2.api.lowlevel.Compose;
+import org.snakeyaml.engine.v2.composer.Composer;
 import org.snakeyaml.engine.v2.exceptions.Mark;
 import org.snakeyaml.engine.v2.exceptions.MarkedYamlEngineException;
 import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
@@ -29,6 +33,8 @@ import org.snakeyaml.engine.v2.nodes.Node;
 import org.snakeyaml.engine.v2.nodes.NodeTuple;
 import org.snakeyaml.engine.v2.nodes.ScalarNode;
 import org.snakeyaml.engine.v2.nodes.SequenceNode;
+import org.snakeyaml.engine.v2.parser.ParserImpl;
+import org.snakeyaml.engine.v2.scanner.StreamReader;
 
 /**
  * Reads {@code --config-file}, which is YAML or JSON. Keys are the names of the flags, in upper or
@@ -121,7 +127,25 @@ public final class ConfigFile {
     }
 
     /**
-     * Reads the flags from a file, which must be UTF-8, or UTF-16 with a byte order mark.
+     * Reads the flags from the file at a path.
+     *
+     * @throws ConfigException with the file's name, if it is unreadable, too large or invalid
+     */
+    public static FlagValues read(Path file, FlagTable table) throws ConfigException {
+        try {
+            return read(
+                    BoundedInput.read(
+                            file, BoundedInput.SMALL_FILE_BYTES_MAX, "a configuration file"),
+                    table);
+        } catch (IOException e) {
+            throw new ConfigException(FileErrors.text("open", file, e));
+        } catch (ConfigException e) {
+            throw new ConfigException(String.valueOf(e.getMessage()) + " (in " + file + ")");
+        }
+    }
+
+    /**
+     * Reads the flags from a file's content, which must be UTF-8, or UTF-16 with a byte order mark.
      *
      * @throws ConfigException if it is not YAML, or a value is invalid for its flag
      */
@@ -190,8 +214,17 @@ public final class ConfigFile {
     /** The first document; null if there is none. */
     private static @Nullable Node parse(String text) throws ConfigException {
         try {
-            LoadSettings settings = LoadSettings.builder().setSchema(new YamlValues()).build();
-            Iterator<Node> documents = new Compose(settings).composeAllFromString(text).iterator();
+            // With a smaller buffer, the library copies a long value again for each kilobyte.
+            LoadSettings settings =
+                    LoadSettings.builder()
+                            .setSchema(new YamlValues())
+                            .setBufferSize(text.length() + 1)
+                            .build();
+            Iterator<Node> documents =
+                    new Composer(
+                            settings,
+                            new BoundedYamlParser(
+                                    new ParserImpl(settings, new StreamReader(settings, text))));
             return documents.hasNext() ? documents.next() : null;
         } catch (MarkedYamlEngineException e) {
             Optional<Mark> place = e.getProblemMark();

@@ -5,6 +5,7 @@ import static dev.plinth.server.config.ConfigException.refuseIf;
 import dev.plinth.server.config.FeatureGates.Gate;
 import dev.plinth.server.files.DataDirPath;
 import dev.plinth.text.GoDuration;
+import dev.plinth.text.GoInteger;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.net.InetAddress;
@@ -354,8 +355,8 @@ public final class ConfigRules {
                 !mode.isEmpty() && !mode.equals("periodic") && !mode.equals("revision"),
                 "unknown auto-compaction-mode \"" + mode + "\"");
         String retention = textOr("auto-compaction-retention", "0");
-        boolean isNumber =
-                isRetentionNumber(retention) && new BigInteger(retention).bitLength() < Long.SIZE;
+        BigInteger number = isRetentionNumber(retention) ? GoInteger.parse(retention, 10) : null;
+        boolean isNumber = number != null && number.bitLength() < Long.SIZE;
         if (!isNumber) {
             refuseIf(mode.isEmpty(), "undefined auto-compaction-mode");
             try {

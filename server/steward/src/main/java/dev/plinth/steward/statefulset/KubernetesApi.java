@@ -6,14 +6,15 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
+import dev.plinth.server.pem.CredentialFiles;
 import dev.plinth.server.pem.PemException;
 import dev.plinth.server.pem.PemKeys;
+import dev.plinth.text.BoundedInput;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.Proxy;
 import java.net.URI;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
@@ -122,7 +123,13 @@ final class KubernetesApi implements Kubernetes.Api {
     }
 
     private String accountFile(String name) throws IOException {
-        return Files.readString(serviceAccountDir.resolve(name)).strip();
+        return new String(
+                        BoundedInput.read(
+                                serviceAccountDir.resolve(name),
+                                BoundedInput.SMALL_FILE_BYTES_MAX,
+                                "a " + name),
+                        UTF_8)
+                .strip();
     }
 
     private static ClusterRecord parseRecord(JsonObject configMap) {
@@ -210,7 +217,7 @@ final class KubernetesApi implements Kubernetes.Api {
     /** Returns the same factory while the CAs are the same, so that connections are reused. */
     private synchronized SSLSocketFactory socketFactory() throws IOException {
         Path file = serviceAccountDir.resolve("ca.crt");
-        byte[] pem = Files.readAllBytes(file);
+        byte[] pem = CredentialFiles.read(file);
         if (socketFactory != null && Arrays.equals(pem, trustedPem)) {
             return socketFactory;
         }

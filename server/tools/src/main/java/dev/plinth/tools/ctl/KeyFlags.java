@@ -1,6 +1,7 @@
 package dev.plinth.tools.ctl;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
@@ -10,9 +11,11 @@ import dev.plinth.cli.GoText;
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.key.KeyBytes;
+import dev.plinth.text.BoundedInput;
 import dev.plinth.text.RawText;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.FileSystemException;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
@@ -249,10 +252,14 @@ final class KeyFlags {
             return bytes(words.get(1));
         }
         try {
-            ByteString value = ByteString.readFrom(in);
-            if (!value.isEmpty()) {
-                return value;
+            byte[] value =
+                    BoundedInput.read(
+                            in, "standard input", BoundedInput.valueBytesMax(), "a value");
+            if (value.length > 0) {
+                return UnsafeByteOperations.unsafeWrap(value);
             }
+        } catch (FileSystemException tooLarge) {
+            throw ToolFailure.badArguments(String.valueOf(tooLarge.getMessage()));
         } catch (IOException _) {
             // Treat unreadable input like empty input.
         }

@@ -10,6 +10,7 @@ import dev.plinth.cli.Console;
 import dev.plinth.cli.GoText;
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
+import dev.plinth.text.BoundedInput;
 import dev.plinth.text.RawText;
 import dev.plinth.tools.text.InputLines;
 import dev.plinth.tools.text.Words;
@@ -37,6 +38,9 @@ final class TxnScript {
     /** How much of the input after the transaction is checked for further text. */
     private static final int TRAILING_BYTES_MAX = 4096;
 
+    /** The heap for the objects of a parsed line, besides its text. */
+    private static final int LINE_HEAP_BYTES = 512;
+
     private static final String REQUEST_HINT = "expected get, put or del with a key";
 
     private final Console console;
@@ -50,10 +54,11 @@ final class TxnScript {
     private final Command requestCommands;
 
     private boolean hasInputEnded;
+    private long heapBytesLeft = BoundedInput.valueBytesMax();
 
     TxnScript(Console console, boolean isInteractive) {
         this.console = console;
-        this.lines = new InputLines(console.in());
+        this.lines = InputLines.buffered(console.in());
         this.isInteractive = isInteractive;
         this.requestCommands =
                 new Command("txn", "")
@@ -87,6 +92,11 @@ final class TxnScript {
             console.flush();
         }
         for (String line = nextLine(); !line.isEmpty(); line = nextLine()) {
+            heapBytesLeft -= LINE_HEAP_BYTES + line.length();
+            if (heapBytesLeft < 0) {
+                throw invalid(
+                        "standard input: the transaction is too large", "split it into several");
+            }
             parser.parse(line);
         }
     }
@@ -108,7 +118,7 @@ final class TxnScript {
      */
     private void warnOfFurtherInput() {
         try {
-            InputStream in = console.in();
+            InputStream in = lines.rest();
             if (!console.isInputTerminal()
                     && !RawText.decode(in.readNBytes(Math.min(in.available(), TRAILING_BYTES_MAX)))
                             .isBlank()) {

@@ -136,7 +136,7 @@ record WatchCommand(CtlContext context) {
     }
 
     private void readLines(BlockingQueue<Task> tasks) {
-        InputLines lines = new InputLines(context.console().in());
+        InputLines lines = InputLines.buffered(context.console().in());
         try {
             for (String line = lines.next(); line != null; line = lines.next()) {
                 tasks.add(

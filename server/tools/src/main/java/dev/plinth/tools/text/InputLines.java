@@ -1,28 +1,56 @@
 package dev.plinth.tools.text;
 
+import dev.plinth.text.BoundedInput;
 import dev.plinth.text.RawText;
+import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Reads lines byte by byte. It never reads past the newline, so another reader can continue from
- * there.
- */
+/** Reads lines of a limited length. */
 public final class InputLines {
+    private static final int ANSWER_BYTES_MAX = 64 << 10;
+
+    /** A line is copied more often than a plain value: to characters, to words, and to bytes. */
+    private static final int LINE_COPIES = 4;
+
     private final InputStream in;
+    private final int lineBytesMax;
     private int lineNumber;
 
+    /**
+     * Reads short lines, such as passwords, byte by byte. It never reads past the newline, so
+     * another reader can continue from there.
+     */
     public InputLines(InputStream in) {
+        this(in, ANSWER_BYTES_MAX);
+    }
+
+    InputLines(InputStream in, int lineBytesMax) {
         this.in = in;
+        this.lineBytesMax = lineBytesMax;
+    }
+
+    /**
+     * Reads lines that may contain large values. It reads ahead, so use {@link #rest} afterwards.
+     */
+    public static InputLines buffered(InputStream in) {
+        return new InputLines(
+                new BufferedInputStream(in), BoundedInput.valueBytesMax() / LINE_COPIES);
+    }
+
+    /** The input after the last line that was read. */
+    public InputStream rest() {
+        return in;
     }
 
     /**
      * Returns the next line without its line ending, or null at the end of the input. The last line
      * does not need a newline. A byte order mark before the first line is dropped.
      *
-     * @throws IOException if reading fails, or the input begins with the byte order mark of UTF-16
+     * @throws IOException if reading fails, the line is too long, or the input begins with the byte
+     *     order mark of UTF-16
      */
     public @Nullable String next() throws IOException {
         ByteArrayOutputStream line = new ByteArrayOutputStream();
@@ -31,6 +59,13 @@ public final class InputLines {
             return null;
         }
         for (; b >= 0 && b != '\n'; b = in.read()) {
+            if (line.size() == lineBytesMax) {
+                throw new IOException(
+                        "line "
+                                + (lineNumber + 1)
+                                + " of the input is longer than "
+                                + BoundedInput.sizeText(lineBytesMax));
+            }
             line.write(b);
         }
         byte[] bytes = line.toByteArray();

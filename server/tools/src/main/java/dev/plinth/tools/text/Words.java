@@ -65,7 +65,8 @@ public final class Words {
         while (at < inside.length()) {
             char c = inside.charAt(at);
             if (c != '\\') {
-                int end = inside.offsetByCodePoints(at, 1);
+                int escape = inside.indexOf('\\', at);
+                int end = escape < 0 ? inside.length() : escape;
                 bytes.writeBytes(RawText.encode(inside.substring(at, end)));
                 at = end;
                 continue;

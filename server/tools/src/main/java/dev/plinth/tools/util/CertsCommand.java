@@ -92,7 +92,7 @@ record CertsCommand(UtilContext context, Map<String, String> environment) {
                 // This adds the ETCD_ variables to values.
                 var _ = Environment.apply(environment, values);
             } else {
-                values = ConfigFile.read(context.read(file), values.table());
+                values = ConfigFile.read(context.path(file), values.table());
             }
             return ConfigRules.buildConfig(values);
         } catch (FlagException | ConfigException e) {

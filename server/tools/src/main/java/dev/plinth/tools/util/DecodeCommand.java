@@ -4,10 +4,13 @@ import dev.plinth.cli.Command;
 import dev.plinth.cli.Flag;
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
+import dev.plinth.text.BoundedInput;
+import dev.plinth.text.FileErrors;
 import dev.plinth.tools.decode.KubernetesValue;
 import dev.plinth.tools.decode.UndecodableException;
 import dev.plinth.tools.text.InputLines;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Base64;
 
@@ -55,9 +58,20 @@ record DecodeCommand(UtilContext context) {
     }
 
     private byte[] input(String file) throws IOException, ToolFailure {
-        return file.isEmpty()
-                ? withoutNewline(context.console().in().readAllBytes())
-                : context.read(file);
+        if (file.isEmpty()) {
+            return withoutNewline(
+                    BoundedInput.read(
+                            context.console().in(),
+                            "standard input",
+                            BoundedInput.valueBytesMax(),
+                            "a value"));
+        }
+        Path path = context.path(file);
+        try {
+            return BoundedInput.read(path, BoundedInput.valueBytesMax(), "a value");
+        } catch (IOException e) {
+            throw ToolFailure.error(FileErrors.text("open", path, e));
+        }
     }
 
     /** Drops the newline that {@code ctl get} prints after the value. */
@@ -76,7 +90,7 @@ record DecodeCommand(UtilContext context) {
 
     /** Decodes all lines. It reports those that cannot be decoded, and continues. */
     private void decodeLines(String format) throws IOException, ToolFailure {
-        InputLines lines = new InputLines(context.console().in());
+        InputLines lines = InputLines.buffered(context.console().in());
         boolean isFailed = false;
         for (String line = lines.next(); line != null; line = lines.next()) {
             int comma = line.lastIndexOf(',');

@@ -3,8 +3,8 @@ package dev.plinth.server.backup.libraries;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.plinth.server.backup.archive.Failures;
+import dev.plinth.server.pem.CredentialFiles;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 
 /** Reads keys, tokens and certificates, with errors that name the file. */
@@ -13,7 +13,7 @@ final class SmallFiles {
 
     static byte[] readBytes(Path file) throws IOException {
         try {
-            return Files.readAllBytes(file);
+            return CredentialFiles.read(file);
         } catch (IOException e) {
             throw new IOException("cannot read " + file + ": " + Failures.reason(e), e);
         }

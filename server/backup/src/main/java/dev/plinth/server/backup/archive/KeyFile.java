@@ -3,11 +3,10 @@ package dev.plinth.server.backup.archive;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.hash.Hashing;
+import dev.plinth.text.BoundedInput;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.util.ArrayList;
@@ -37,8 +36,8 @@ public record KeyFile(Path path, List<Key> keys) {
      */
     public static KeyFile read(Path path, Libraries libraries) throws IOException {
         byte[] content;
-        try (InputStream in = Files.newInputStream(path)) {
-            content = in.readNBytes(FILE_BYTES_MAX);
+        try {
+            content = BoundedInput.read(path, FILE_BYTES_MAX, "a file of keys");
         } catch (IOException e) {
             throw new IOException("cannot read " + path + ": " + Failures.reason(e), e);
         }
