@@ -11,8 +11,7 @@ import java.util.Arrays;
  * nothing needs to be unpacked, however long the history is.
  *
  * <p>A record begins with a byte of flags. If older revisions follow in a block, the 4-byte
- * reference of that block comes next; 0 stands for no block. A block has its size and its record's
- * length, 4 bytes each, and then that record.
+ * reference of that block comes next; 0 stands for no block.
  */
 final class HistoryCutter {
     /** If {@link #blocks} has grown beyond this length, it is not reused for the next key. */
@@ -151,14 +150,19 @@ final class HistoryCutter {
         int olderBlock = 0;
         for (int i = keptBlocks - 1; i >= 0; i--) {
             MemorySegment blockSlab = memory.slab(blocks[i]);
-            long start = IndexMemory.offset(blocks[i]) + 8;
-            int length = blockSlab.get(IndexMemory.INT, start - 4);
+            long start = HistoryBlocks.recordAt(blocks[i]);
+            int length = HistoryBlocks.recordLength(memory, blocks[i]);
             copyRecord(
                     blockSlab,
                     start,
                     i == keptBlocks - 1 ? keptEndOffset : start + length,
                     olderBlock);
-            olderBlock = storeInBlock();
+            olderBlock =
+                    HistoryBlocks.store(
+                            memory,
+                            MemorySegment.ofArray(newRecord.array()),
+                            /* from= */ 0,
+                            newRecord.length());
         }
         copyRecord(slab, from, keptBlocks == 0 ? keptEndOffset : to, olderBlock);
     }
@@ -178,17 +182,6 @@ final class HistoryCutter {
             newRecord.putInt(olderBlock);
         }
         newRecord.put(slab, rest, (int) (to - rest));
-    }
-
-    /** Copies the new record to a new block, and returns the reference of that block. */
-    private int storeInBlock() {
-        int block = memory.allocate(8 + newRecord.length());
-        MemorySegment blockSlab = memory.slab(block);
-        long at = IndexMemory.offset(block);
-        blockSlab.set(IndexMemory.INT, at + 4, newRecord.length());
-        MemorySegment.copy(
-                newRecord.array(), 0, blockSlab, IndexMemory.BYTE, at + 8, newRecord.length());
-        return block;
     }
 
     /** Lets the chain of blocks that begins with {@code first} be freed after its last reader. */

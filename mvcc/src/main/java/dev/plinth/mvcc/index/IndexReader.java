@@ -28,6 +28,7 @@ public final class IndexReader {
         boolean visit(IndexReader reader, KeyState state);
     }
 
+    private final TreeNodes nodes;
     private final IndexMemory memory;
 
     /** Goes through the revisions of the current key, newest first. */
@@ -40,9 +41,17 @@ public final class IndexReader {
     private long leafOffset;
     private int entry;
 
-    IndexReader(IndexMemory memory) {
-        this.memory = memory;
+    private long examined;
+
+    IndexReader(TreeNodes nodes) {
+        this.nodes = nodes;
+        this.memory = nodes.memory;
         this.cursor = new RecordCursor(memory);
+    }
+
+    /** How many nodes, keys and blocks of history it has looked at, for tests. */
+    long work() {
+        return examined + cursor.examinedBlocks;
     }
 
     /**
@@ -155,28 +164,26 @@ public final class IndexReader {
         }
     }
 
-    /** Number of live keys at a revision. Visits all of them. */
+    /** Number of live keys at a revision. Visits only the nodes that have changed since. */
     public long countAt(int root, byte[] key, byte @Nullable [] end, long atRevision) {
-        long[] count = {0};
-        scan(
-                root,
-                key,
-                end,
-                atRevision,
-                (reader, found) -> {
-                    count[0]++;
-                    return true;
-                });
-        return count[0];
+        return count(root, key, end, atRevision, nodes.firstStampAfter(atRevision));
     }
 
     /** Number of live keys at the newest revision, from the counts in the branches. */
     public long countNewest(int root, byte[] key, byte @Nullable [] end) {
+        return count(
+                root, key, end, /* atRevision= */ Long.MAX_VALUE, /* laterStamp= */ Long.MAX_VALUE);
+    }
+
+    private long count(
+            int root, byte[] key, byte @Nullable [] end, long atRevision, long laterStamp) {
         if (end == null) {
-            return find(root, key, Long.MAX_VALUE, state) ? 1 : 0;
+            return find(root, key, atRevision, state) ? 1 : 0;
         }
         byte[] high = end.length == 0 ? null : end;
-        return root == 0 ? 0 : countNode(root, key.length == 0 ? null : key, high);
+        return root == 0
+                ? 0
+                : countNode(root, key.length == 0 ? null : key, high, atRevision, laterStamp);
     }
 
     /** A copy of the current key. */
@@ -211,6 +218,7 @@ public final class IndexReader {
     }
 
     private void openEntry() {
+        examined++;
         long at = IndexNode.recordAt(leaf, IndexNode.entryAt(leaf, leafOffset, entry));
         cursor.open(leaf, at, IndexNode.entryAt(leaf, leafOffset, entry + 1));
     }
@@ -239,13 +247,20 @@ public final class IndexReader {
             Visitor visitor) {
         MemorySegment slab = memory.slab(ref);
         long offset = IndexMemory.offset(ref);
+        examined++;
         if (!IndexNode.isLeaf(slab, offset)) {
             int first = low == null ? 0 : IndexNode.childIndex(memory, slab, offset, low);
             int last =
                     high == null
                             ? IndexNode.count(slab, offset) - 1
                             : IndexNode.childIndex(memory, slab, offset, high);
+            boolean isUnchanged = IndexNode.stamp(slab, offset) < nodes.firstStampAfter(atRevision);
             for (int i = first; i <= last; i++) {
+                // Deleted keys stay until a compaction. Without this, each read of a queue's first
+                // key would pass all keys that have left the queue.
+                if (isUnchanged && IndexNode.childLiveCount(slab, offset, i) == 0) {
+                    continue;
+                }
                 if (!scanNode(
                         IndexNode.child(slab, offset, i),
                         i == first ? low : null,
@@ -274,11 +289,22 @@ public final class IndexReader {
         return true;
     }
 
-    /** Counts the live keys in {@code [low, high)} below a node; null stands for no bound. */
-    private long countNode(int ref, byte @Nullable [] low, byte @Nullable [] high) {
+    /**
+     * Counts the live keys in {@code [low, high)} below a node; null stands for no bound.
+     *
+     * @param laterStamp the counts in nodes with a lower stamp are valid at {@code atRevision}
+     */
+    private long countNode(
+            int ref,
+            byte @Nullable [] low,
+            byte @Nullable [] high,
+            long atRevision,
+            long laterStamp) {
         MemorySegment slab = memory.slab(ref);
         long offset = IndexMemory.offset(ref);
-        if (low == null && high == null) {
+        examined++;
+        boolean isUnchanged = IndexNode.stamp(slab, offset) < laterStamp;
+        if (isUnchanged && low == null && high == null) {
             return IndexNode.liveCount(slab, offset);
         }
         long count = 0;
@@ -290,9 +316,11 @@ public final class IndexReader {
                             : IndexNode.lowerBound(memory, slab, offset, high);
             for (int i = from; i < to; i++) {
                 long record = IndexNode.recordAt(slab, IndexNode.entryAt(slab, offset, i));
-                if ((slab.get(IndexMemory.BYTE, record) & RecordCursor.TOMBSTONE) == 0) {
-                    count++;
-                }
+                boolean isLive =
+                        isUnchanged
+                                ? (slab.get(IndexMemory.BYTE, record) & RecordCursor.TOMBSTONE) == 0
+                                : seekEntry(slab, offset, i, atRevision) && !cursor.tombstone;
+                count += isLive ? 1 : 0;
             }
             return count;
         }
@@ -304,12 +332,14 @@ public final class IndexReader {
         for (int i = first; i <= last; i++) {
             boolean isFullyInRange = (i != first || low == null) && (i != last || high == null);
             count +=
-                    isFullyInRange
+                    isFullyInRange && isUnchanged
                             ? IndexNode.childLiveCount(slab, offset, i)
                             : countNode(
                                     IndexNode.child(slab, offset, i),
                                     i == first ? low : null,
-                                    i == last ? high : null);
+                                    i == last ? high : null,
+                                    atRevision,
+                                    laterStamp);
         }
         return count;
     }

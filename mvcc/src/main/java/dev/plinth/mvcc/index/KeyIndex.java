@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * level. A put copies one node per level, about 4 KiB in total, and allocates no heap unless a node
  * splits. A key with a single revision takes the size of its key without the prefix, plus about 13
  * bytes, in leaves that are 55 % to 100 % full; {@link #reservedBytes} returns the total. Reading
- * an old revision walks past the key's newer blocks, each of which typically holds about 80
+ * an old revision searches the key's {@link HistoryBlocks}, each of which typically holds about 80
  * revisions of 2 or 3 bytes.
  *
  * <p>Any thread may call {@link #newReader}, {@link #newPieceWriter} and {@link
@@ -80,7 +80,7 @@ public final class KeyIndex implements AutoCloseable {
         this.retired = new RetiredBlocks(memory);
         this.nodes = new TreeNodes(memory, retired);
         this.recordWriter = new RecordWriter(memory);
-        this.reader = new IndexReader(memory);
+        this.reader = new IndexReader(nodes);
         this.compaction = new IndexCompaction(nodes, retired);
     }
 
@@ -88,7 +88,7 @@ public final class KeyIndex implements AutoCloseable {
      * Creates a reader for any root of this index. Only one thread at a time may use that reader.
      */
     public IndexReader newReader() {
-        return new IndexReader(memory);
+        return new IndexReader(nodes);
     }
 
     /**
@@ -115,6 +115,7 @@ public final class KeyIndex implements AutoCloseable {
      * @param out receives the key's new state
      */
     public void put(byte[] key, long main, int sub, KeyState out) {
+        nodes.beforeWrite(main);
         change.createRevision = main;
         change.version = 1;
         apply(key, main, sub, /* tombstone= */ false);
@@ -132,6 +133,7 @@ public final class KeyIndex implements AutoCloseable {
         if (!reader.find(root, key, Long.MAX_VALUE, scratch)) {
             return false;
         }
+        nodes.beforeWrite(main);
         apply(key, main, sub, /* tombstone= */ true);
         return true;
     }
@@ -146,6 +148,7 @@ public final class KeyIndex implements AutoCloseable {
         if (tombstone && containsKey(key) && !isAliveNow(key)) {
             return;
         }
+        nodes.beforeLoad();
         change.createRevision = createRevision;
         change.version = version;
         apply(key, main, sub, tombstone);
@@ -233,6 +236,7 @@ public final class KeyIndex implements AutoCloseable {
 
     /** Replaces the whole tree. */
     void rebuild(TreeRebuilder rebuilder) {
+        nodes.beforeLoad();
         root = rebuilder.rebuild(nodes, root);
     }
 

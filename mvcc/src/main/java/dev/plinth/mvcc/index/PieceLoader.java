@@ -4,7 +4,9 @@ import dev.plinth.mvcc.error.StoreCorruptedException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -80,28 +82,33 @@ public final class PieceLoader {
 
     private void addKey(ByteBuffer piece) {
         byte[] key = LongKeys.store(readBytes(piece), nodes);
-        byte[] record = readBytes(piece);
-        // A record encodes a key's revisions. It begins with a byte of flags. If OVERFLOW is set,
-        // the reference of a block with an older record follows. The saved references are no longer
-        // valid, so allocate a new block for each older record, and link it from the newer one. A
-        // block has its size and its record's length, 4 bytes each, and then the record.
-        MemorySegment newer = MemorySegment.ofArray(record);
-        long recordOffset = 0;
-        while ((newer.get(IndexMemory.BYTE, recordOffset) & RecordCursor.OVERFLOW) != 0) {
-            byte[] older = readBytes(piece);
-            int block = memory.allocate(8 + older.length);
-            newer.set(IndexMemory.INT, recordOffset + 1, block);
-            newer = memory.slab(block);
-            recordOffset = IndexMemory.offset(block) + 8;
-            newer.set(IndexMemory.INT, recordOffset - 4, older.length);
-            MemorySegment.copy(older, 0, newer, IndexMemory.BYTE, recordOffset, older.length);
-        }
+        byte[] record = readRecords(piece);
         if (isAfterLeaf) {
             builder.setNextSeparator(separatorBefore(key));
         }
         builder.add(key, record);
         lastKey = key;
         isAfterLeaf = false;
+    }
+
+    /** Reads the records of a key, stores the older ones in blocks, and returns the newest. */
+    private byte[] readRecords(ByteBuffer piece) {
+        // A record begins with a byte of flags. If OVERFLOW is set, the reference of a block with
+        // an older record follows. The saved references are no longer valid.
+        byte[] record = readBytes(piece);
+        List<byte[]> newerRecords = new ArrayList<>(0);
+        while ((record[0] & RecordCursor.OVERFLOW) != 0) {
+            newerRecords.add(record);
+            record = readBytes(piece);
+        }
+        while (!newerRecords.isEmpty()) {
+            int block =
+                    HistoryBlocks.store(
+                            memory, MemorySegment.ofArray(record), /* from= */ 0, record.length);
+            record = newerRecords.removeLast();
+            MemorySegment.ofArray(record).set(IndexMemory.INT, 1, block);
+        }
+        return record;
     }
 
     /**

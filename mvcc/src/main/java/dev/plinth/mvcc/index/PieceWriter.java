@@ -189,10 +189,10 @@ public final class PieceWriter {
         for (int block = cursor.overflowBlock();
                 block != 0 && piece.length() <= bytesMax;
                 block = cursor.overflowBlock()) {
-            MemorySegment blockSlab = memory.slab(block);
-            long at = IndexMemory.offset(block);
-            // A block has its size and its record's length, 4 bytes each, and then the record.
-            putWithLength(blockSlab, at + 8, blockSlab.get(IndexMemory.INT, at + 4));
+            putWithLength(
+                    memory.slab(block),
+                    HistoryBlocks.recordAt(block),
+                    HistoryBlocks.recordLength(memory, block));
             cursor.openBlock(block);
         }
     }

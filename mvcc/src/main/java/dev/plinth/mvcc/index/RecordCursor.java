@@ -23,10 +23,9 @@ import java.lang.foreign.MemorySegment;
  * </pre>
  *
  * <p>A put directly before another put belongs to the same life of the key: it has the same create
- * revision, and its version is one lower. An overflow block is {@code u32 block size, u32 record
- * length, record}. When a record becomes too long, it moves to such a block unchanged, and the key
- * keeps a record with a single revision that refers to it. A compaction copies these records up to
- * the oldest revision that stays.
+ * revision, and its version is one lower. When a record becomes too long, it moves to one of the
+ * {@link HistoryBlocks} unchanged, and the key keeps a record with a single revision that refers to
+ * it. A compaction copies these records up to the oldest revision that stays.
  */
 final class RecordCursor {
     static final int TOMBSTONE = 1;
@@ -43,6 +42,9 @@ final class RecordCursor {
     boolean tombstone;
     long create;
     long version;
+
+    /** How many blocks searches have looked at. Tests measure the work with it. */
+    long examinedBlocks;
 
     RecordCursor(IndexMemory memory) {
         this.memory = memory;
@@ -100,7 +102,13 @@ final class RecordCursor {
      */
     boolean seek(long mainMax) {
         while (canSkipRecord(mainMax)) {
-            openBlock(overflowBlock);
+            int block = overflowBlock;
+            for (int far = HistoryBlocks.shortcut(memory, block);
+                    far != 0 && newestRevisionInBlock(far) > mainMax;
+                    far = HistoryBlocks.shortcut(memory, block)) {
+                block = far;
+            }
+            openBlock(block);
         }
         while (main > mainMax) {
             if (!next()) {
@@ -142,16 +150,15 @@ final class RecordCursor {
 
     /** Moves to the newest revision in an overflow block. */
     void openBlock(int ref) {
-        MemorySegment slab = memory.slab(ref);
-        long start = IndexMemory.offset(ref);
-        int length = slab.get(IndexMemory.INT, start + 4);
-        open(slab, start + 8, start + 8 + length);
+        long start = HistoryBlocks.recordAt(ref);
+        open(memory.slab(ref), start, start + HistoryBlocks.recordLength(memory, ref));
     }
 
     /** The newest main revision in an overflow block. Does not move the cursor. */
     private long newestRevisionInBlock(int ref) {
         MemorySegment slab = memory.slab(ref);
-        long at = IndexMemory.offset(ref) + 8;
+        examinedBlocks++;
+        long at = HistoryBlocks.recordAt(ref);
         int flags = slab.get(IndexMemory.BYTE, at++);
         return varintAt(slab, (flags & OVERFLOW) != 0 ? at + 4 : at);
     }

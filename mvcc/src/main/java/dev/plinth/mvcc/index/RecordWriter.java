@@ -90,7 +90,7 @@ final class RecordWriter {
         }
         int length = (int) (to - from);
         if (length > INLINE_MAX_BYTES) {
-            writeNewest(main, sub, tombstone, moveToBlock(source, from, length));
+            writeNewest(main, sub, tombstone, HistoryBlocks.store(memory, source, from, length));
             return;
         }
         writeNewest(main, sub, tombstone, cursor.overflowBlock());
@@ -108,19 +108,6 @@ final class RecordWriter {
             record.putVarint(cursor.version);
         }
         record.put(source, cursor.position(), (int) (to - cursor.position()));
-    }
-
-    /**
-     * Copies a record to a new block, and returns the block's reference. A block has its size and
-     * the record's length, 4 bytes each, and then the record.
-     */
-    private int moveToBlock(MemorySegment source, long from, int length) {
-        int block = memory.allocate(8 + length);
-        MemorySegment blockSlab = memory.slab(block);
-        long at = IndexMemory.offset(block);
-        blockSlab.set(IndexMemory.INT, at + 4, length);
-        MemorySegment.copy(source, from, blockSlab, at + 8, length);
-        return block;
     }
 
     /**
