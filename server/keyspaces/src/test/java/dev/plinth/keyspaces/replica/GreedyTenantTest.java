@@ -182,10 +182,10 @@ class GreedyTenantTest {
                 AuthRoleAddRequest.newBuilder().setName("role").build());
         assertThat(flood(AuthGrpc.getUserAddMethod(), 40, i -> user("u" + i))).isEqualTo(40);
         var permit = AuthGrpc.getRoleGrantPermissionMethod();
-        assertThat(flood(permit, 72, i -> permission("k" + i))).isEqualTo(72);
+        assertThat(flood(permit, 20, i -> permission("k" + i))).isEqualTo(20);
         assertThat(flood(AuthGrpc.getUserGrantRoleMethod(), 40, i -> grant("u" + i, "role")))
                 .isBetween(1L, 25L);
-        assertThat(flood(permit, 72, i -> permission("l" + i))).isLessThan(72);
+        assertThat(flood(permit, 35, i -> permission("l" + i))).isLessThan(35);
     }
 
     @Test

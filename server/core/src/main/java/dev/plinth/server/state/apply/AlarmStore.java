@@ -12,7 +12,6 @@ import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.EntryType;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -48,7 +47,7 @@ public final class AlarmStore {
     private final QuotaSwitch quotaSwitch = new QuotaSwitch();
     private Backend backend;
     private volatile boolean hasWrongKeys;
-    private volatile List<AlarmMember> active = List.of();
+    private volatile ActiveAlarms active = new ActiveAlarms();
     private volatile @Nullable Instant pausedSince;
 
     public AlarmStore(Backend backend) {
@@ -62,13 +61,13 @@ public final class AlarmStore {
      * @throws IllegalStateException if an alarm cannot be decoded
      */
     public void recover(Backend from) {
-        List<AlarmMember> found = new ArrayList<>();
+        ActiveAlarms found = new ActiveAlarms();
         from.forEach(SchemaBucket.ALARM, (key, _) -> found.add(decode(key)));
         byte[] pause = from.get(SchemaBucket.CLUSTER, PAUSE_KEY);
         pausedSince = pause == null ? null : Instant.parse(new String(pause, US_ASCII));
         quotaSwitch.recover(from);
         backend = from;
-        active = List.copyOf(found);
+        active = found;
     }
 
     private static AlarmMember decode(byte[] key) {
@@ -142,7 +141,7 @@ public final class AlarmStore {
     }
 
     public List<AlarmMember> active() {
-        return active;
+        return active.list();
     }
 
     /**
@@ -152,28 +151,16 @@ public final class AlarmStore {
      */
     List<AlarmMember> active(int type) {
         return type == AlarmType.NONE_VALUE
-                ? active
-                : active.stream().filter(alarm -> alarm.getAlarmValue() == type).toList();
+                ? active()
+                : active().stream().filter(alarm -> alarm.getAlarmValue() == type).toList();
     }
 
     public boolean isActive(AlarmType type) {
-        List<AlarmMember> alarms = active;
-        // Every write calls this method, so the loop avoids allocating an iterator.
-        for (int i = 0; i < alarms.size(); i++) {
-            if (alarms.get(i).getAlarm() == type) {
-                return true;
-            }
-        }
-        return false;
+        return active.contains(type);
     }
 
     public boolean isActive(AlarmType type, long memberId) {
-        for (AlarmMember alarm : active) {
-            if (alarm.getAlarm() == type && alarm.getMemberID() == memberId) {
-                return true;
-            }
-        }
-        return false;
+        return active.contains(type, memberId);
     }
 
     /**
@@ -187,11 +174,8 @@ public final class AlarmStore {
     /** Activates an alarm. Does nothing if it is already active. */
     AlarmMember activate(long memberId, int type) {
         AlarmMember alarm = alarm(memberId, type);
-        if (!active.contains(alarm)) {
+        if (active.add(alarm)) {
             backend.put(SchemaBucket.ALARM, alarm.toByteArray(), NO_VALUE);
-            List<AlarmMember> changed = new ArrayList<>(active);
-            changed.add(alarm);
-            active = List.copyOf(changed);
         }
         return alarm;
     }
@@ -211,11 +195,10 @@ public final class AlarmStore {
             pausedSince = null;
         }
         AlarmMember alarm = alarm(memberId, type);
-        if (!active.contains(alarm)) {
+        if (!active.remove(alarm)) {
             return null;
         }
         backend.delete(SchemaBucket.ALARM, alarm.toByteArray());
-        active = active.stream().filter(other -> !other.equals(alarm)).toList();
         return alarm;
     }
 
