@@ -4,11 +4,13 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.plinth.pagestore.format.KeyText;
+import dev.plinth.text.RawText;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.nio.charset.CharsetDecoder;
 import java.nio.charset.CoderResult;
+import java.text.Normalizer;
 import java.util.HexFormat;
 
 /**
@@ -23,7 +25,7 @@ public final class SafeText {
     private SafeText() {}
 
     public static String of(String name) {
-        return of(name.getBytes(UTF_8));
+        return of(RawText.encode(name));
     }
 
     public static String of(byte[] key) {
@@ -36,7 +38,9 @@ public final class SafeText {
         CharBuffer valid = CharBuffer.allocate(key.length);
         while (in.hasRemaining()) {
             CoderResult result = decoder.decode(in, valid.clear(), /* endOfInput= */ true);
-            valid.flip().codePoints().forEach(codePoint -> append(text, codePoint));
+            // An e with a separate accent looks like the one letter, which is the normal form.
+            boolean isNormal = Normalizer.isNormalized(valid.flip(), Normalizer.Form.NFC);
+            valid.codePoints().forEach(codePoint -> append(text, codePoint, isNormal));
             for (int i = 0; result.isError() && i < result.length(); i++) {
                 escape(text, in.get());
             }
@@ -57,16 +61,30 @@ public final class SafeText {
         return true;
     }
 
-    private static void append(StringBuilder text, int codePoint) {
+    private static void append(StringBuilder text, int codePoint, boolean isNormal) {
         if (codePoint == '\\') {
             text.append("\\\\");
-        } else if (KeyText.isPrintable(codePoint)) {
+        } else if (KeyText.isPrintable(codePoint)
+                && !isBlank(codePoint)
+                && (isNormal || codePoint < 0x80)) {
             text.appendCodePoint(codePoint);
         } else {
             for (byte b : Character.toString(codePoint).getBytes(UTF_8)) {
                 escape(text, b);
             }
         }
+    }
+
+    /** Whether Unicode calls this a letter, mark or symbol, although it draws nothing. */
+    private static boolean isBlank(int codePoint) {
+        return switch (codePoint) {
+            case 0x034F, 0x115F, 0x1160, 0x17B4, 0x17B5, 0x2800, 0x3164, 0xFFA0 -> true;
+            // These select a variant of the character before them.
+            default ->
+                    (codePoint >= 0x180B && codePoint <= 0x180F)
+                            || (codePoint >= 0xFE00 && codePoint <= 0xFE0F)
+                            || (codePoint >= 0xE0100 && codePoint <= 0xE01EF);
+        };
     }
 
     private static void escape(StringBuilder text, byte b) {

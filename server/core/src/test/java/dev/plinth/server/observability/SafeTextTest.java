@@ -21,6 +21,14 @@ class SafeTextTest {
     }
 
     @Test
+    void whatWouldLookLikeAnotherNameIsEscaped() {
+        assertThat(SafeText.of("a" + Character.toString(0x3164))).isEqualTo("a\\xe3\\x85\\xa4");
+        assertThat(SafeText.of("a" + Character.toString(0xFE0F))).isEqualTo("a\\xef\\xb8\\x8f");
+        assertThat(SafeText.of("e" + Character.toString(0x301))).isEqualTo("e\\xcc\\x81");
+        assertThat(SafeText.of("a" + (char) 0xDCFF)).isEqualTo("a\\xff");
+    }
+
+    @Test
     void invalidBytesAreEscapedOneByOne() {
         assertThat(SafeText.of(new byte[] {'a', (byte) 0xFF, 'b', (byte) 0xE2, (byte) 0x80}))
                 .isEqualTo("a\\xffb\\xe2\\x80");

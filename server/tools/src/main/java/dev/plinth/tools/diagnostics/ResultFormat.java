@@ -4,7 +4,6 @@ import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.observability.SafeText;
-import dev.plinth.text.RawText;
 import dev.plinth.tools.print.Table;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -40,7 +39,7 @@ public enum ResultFormat {
 
     /** Escapes the backslashes and unprintable characters of a text that is not escaped yet. */
     public static String escape(String text) {
-        return SafeText.of(RawText.encode(text));
+        return SafeText.of(text);
     }
 
     /**
