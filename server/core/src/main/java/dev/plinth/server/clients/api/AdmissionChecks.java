@@ -45,7 +45,9 @@ final class AdmissionChecks {
         this.validator = new RequestValidator(context.limits().txnOperationsMax());
         this.rights = new RequestRights(context.state().auth(), store.lessor());
         this.oldMembers = new OldMemberCheck(context.state(), rights, executor);
-        this.prefixQuotas = new NamespaceCheck(store.quotas());
+        this.prefixQuotas =
+                new NamespaceCheck(
+                        store.quotas(), context.state().alarms().quotaSwitch()::proposesExcess);
     }
 
     void checkPreconditions(KvCall call) throws RefusedException {
