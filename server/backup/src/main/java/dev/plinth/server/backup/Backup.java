@@ -38,11 +38,17 @@ public final class Backup {
     /**
      * What the backups of a member's keyspaces share.
      *
+     * @param main the main store's member
+     * @param mainId gives the main store's history ID without waiting; empty while it has none
      * @param mainArchive the backup of the main store, for reading
      * @param copyPermits has one permit for each full copy that may be in progress. The number of
      *     copies is limited because each holds a part of the database in memory
      */
-    record Shared(Archive mainArchive, Semaphore copyPermits) {}
+    record Shared(
+            BackupLeadership main,
+            Supplier<String> mainId,
+            Archive mainArchive,
+            Semaphore copyPermits) {}
 
     private final BackupContext context;
     private final BackupProgress progress;
@@ -133,7 +139,8 @@ public final class Backup {
      */
     public void warnIfTargetUnusable() {
         try {
-            segmentChooser.requireKeyIfEncrypted(archive.segments());
+            var _ = archive.segments();
+            segmentChooser.requireKeyIfEncrypted();
         } catch (IOException | RuntimeException | LinkageError e) {
             context.log().warn("cannot use the target of the backup", "error", Failures.text(e));
         }
@@ -215,6 +222,7 @@ public final class Backup {
                 progress.copiedParts,
                 progress.problems.entrySet().stream()
                         .map(problem -> "cannot " + problem.getKey() + ": " + problem.getValue())
-                        .toList());
+                        .toList(),
+                progress.otherHistories());
     }
 }

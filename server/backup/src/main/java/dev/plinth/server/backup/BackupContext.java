@@ -24,6 +24,11 @@ record BackupContext(
         return schedule.pace();
     }
 
+    /** For a keyspace, the main store's history ID, or empty if that has none. Otherwise null. */
+    @Nullable String mainId() {
+        return shared == null ? null : shared.mainId().get();
+    }
+
     /**
      * What remains of {@code durationNanos}, counted from {@code startNanos} on the monotonic
      * clock; negative if overdue.

@@ -95,6 +95,7 @@ final class BackupExtension implements MemberExtension {
                         startRecording(member, journal, new SecureRandom()));
         resetSharedBackups(() ->
                 new SharedBackups(
+                        new MemberLeadership(member),
                         settings,
                         opened.target(),
                         opened.archiveFactory(),
@@ -124,7 +125,7 @@ final class BackupExtension implements MemberExtension {
         Consensus consensus = member.consensus();
         consensus.applyWith(journal.recordingApplier(member.applier()));
         return new Backup.MemberParts(
-                new MemberLeadership(consensus.member(), member.store(), member.alarms()),
+                new MemberLeadership(member),
                 member.backend(),
                 context.clock(),
                 random,

@@ -1,10 +1,13 @@
 package dev.plinth.server.backup;
 
 import dev.plinth.server.backup.archive.Failures;
+import dev.plinth.server.state.cluster.HistoryId;
+import dev.plinth.server.state.origin.Origin;
 import java.io.IOException;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a backup needs from its member: whether it leads, whether its keys can be trusted, and ways
@@ -19,6 +22,20 @@ public interface BackupLeadership {
 
     /** The cluster's ID, in hexadecimal. */
     String clusterId();
+
+    /** Which log this member has. */
+    Origin origin();
+
+    /**
+     * The history ID in this member's database; null if there is none. Waits for the apply loop.
+     */
+    @Nullable HistoryId historyId();
+
+    /**
+     * Sends a history ID through the log. The result completes when this member has applied it, and
+     * fails if this member no longer leads in that term.
+     */
+    CompletableFuture<Void> proposeHistoryId(HistoryId id, long term);
 
     /** Whether the store has the alarm CORRUPT, for any member. */
     boolean hasCorruptAlarm();

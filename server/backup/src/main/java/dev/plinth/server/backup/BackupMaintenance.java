@@ -2,7 +2,11 @@ package dev.plinth.server.backup;
 
 import dev.plinth.mvcc.backend.Backend;
 import dev.plinth.server.backup.archive.Archive;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -16,6 +20,7 @@ final class BackupMaintenance {
     /** The key under which a failing check is listed in {@link BackupProgress#problems}. */
     static final String CHECK_PROBLEM_KEY = "check the target";
 
+    private static final String COPY_PROBLEM_KEY = "make a full copy";
     private static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(10);
     private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -29,6 +34,7 @@ final class BackupMaintenance {
         private final Copier copier;
         private final DeltaMerger merger;
         private final Retention retention;
+        private final HistorySurvey survey;
 
         SessionWorkers(WriterSession session) {
             DeltaWriter writer = new DeltaWriter(archive, context);
@@ -36,7 +42,8 @@ final class BackupMaintenance {
             this.verifier = new BackupVerifier(session, archive, writer, context);
             this.copier = new Copier(session, backend, archive, context, this::onCopyFinished);
             this.merger = new DeltaMerger(session, archive, writer, context);
-            this.retention = new Retention(session, archive, context);
+            this.retention = new Retention(session, archive, context, /* isExpiryOnly= */ false);
+            this.survey = new HistorySurvey(session, archive, context, suspectedSegments);
         }
 
         private void onCopyFinished() {
@@ -49,7 +56,8 @@ final class BackupMaintenance {
          * copy fails for lack of space, a deletion may make room for it.
          */
         boolean doWork(boolean mayExpire) {
-            boolean hasWorked = copyBackoff.attempt(copier::doWork);
+            boolean hasWorked = surveyBackoff.attempt(survey::doWork);
+            hasWorked |= copyBackoff.attempt(copier::doWork);
             hasWorked |= checkBackoff.attempt(verifier::doWork);
             hasWorked |= mergeBackoff.attempt(merger::merge);
             hasWorked |= deleteMergedBackoff.attempt(merger::deleteReplaced);
@@ -59,7 +67,9 @@ final class BackupMaintenance {
             if (mayExpire
                     && !copier.isWaitingForPermit()
                     && (!hasWorked || copier.copyInProgress() != null)) {
-                hasWorked |= expiryBackoff.attempt(() -> retention.doWork(copier.copyInProgress()));
+                hasWorked |=
+                        expiryBackoff.attempt(
+                                () -> retention.doWork(copier.copyInProgress(), isShortOfRoom));
             }
             return hasWorked;
         }
@@ -73,7 +83,17 @@ final class BackupMaintenance {
     private final RetryBackoff mergeBackoff;
     private final RetryBackoff deleteMergedBackoff;
     private final RetryBackoff expiryBackoff;
+    private final RetryBackoff surveyBackoff;
+    private final List<RetryBackoff> backoffs;
+    private final Set<String> suspectedSegments = new HashSet<>();
     private @Nullable SessionWorkers workers;
+
+    // The expiry in a BackupProgress.expiryOnlySession. Both are null while there is none.
+    private @Nullable WriterSession expiryOnlySession;
+    private @Nullable Retention retentionWithoutWriter;
+
+    /** Whether uploads or copies failed at the last step. */
+    private boolean isShortOfRoom;
 
     /** The wall clock minus the monotonic clock at the last step. A change shows a jump. */
     private long lastClockOffsetMillis;
@@ -87,12 +107,21 @@ final class BackupMaintenance {
         this.context = context;
         long pause = Math.min(PAUSE_NANOS_MAX, context.pace().checkIntervalNanos());
         this.checkBackoff = new RetryBackoff(CHECK_PROBLEM_KEY, pause, context);
-        this.copyBackoff = new RetryBackoff("make a full copy", pause, context);
+        this.copyBackoff = new RetryBackoff(COPY_PROBLEM_KEY, pause, context);
         this.mergeBackoff = new RetryBackoff("merge changes", pause, context);
         // A bucket with a retention policy may refuse for days, and each request costs money.
         long longPause = Retention.periodNanos(context.pace());
         this.deleteMergedBackoff = new RetryBackoff("delete merged changes", longPause, context);
         this.expiryBackoff = new RetryBackoff("delete expired objects", longPause, context);
+        this.surveyBackoff = new RetryBackoff("look for other histories", pause, context);
+        this.backoffs =
+                List.of(
+                        checkBackoff,
+                        copyBackoff,
+                        mergeBackoff,
+                        deleteMergedBackoff,
+                        expiryBackoff,
+                        surveyBackoff);
         this.lastClockOffsetMillis = clockOffsetMillis();
     }
 
@@ -103,8 +132,7 @@ final class BackupMaintenance {
         if (workers != null && !workers.session.equals(current)) {
             stop();
             workers = null;
-            List.of(checkBackoff, copyBackoff, mergeBackoff, deleteMergedBackoff, expiryBackoff)
-                    .forEach(RetryBackoff::reset);
+            backoffs.forEach(RetryBackoff::reset);
         }
         if (workers == null && current != null) {
             workers = new SessionWorkers(current);
@@ -112,10 +140,41 @@ final class BackupMaintenance {
         // If this member's data may be corrupt, the newest copies may be corrupt too, even those
         // from before the alarm. So keep the older copies.
         boolean mayExpire = isClockTrusted && !context.leadership().mayHaveCorruptData();
-        boolean hasWorked =
-                workers != null && !workers.session.isSegmentLost && workers.doWork(mayExpire);
+        noteFailingWrites();
+        boolean hasWorked = expireWithoutWriter(mayExpire);
+        hasWorked |= workers != null && !workers.session.isSegmentLost && workers.doWork(mayExpire);
         context.progress().copiedParts = workers == null ? -1 : workers.copier.storedPartCount();
         return hasWorked;
+    }
+
+    private void noteFailingWrites() {
+        Map<String, String> problems = context.progress().problems;
+        boolean wasShortOfRoom = isShortOfRoom;
+        isShortOfRoom =
+                problems.containsKey(Uploader.PROBLEM_KEY)
+                        || problems.containsKey(COPY_PROBLEM_KEY);
+        if (wasShortOfRoom && !isShortOfRoom) {
+            // Deletions may have failed for the same reason, and their pause can be long.
+            expiryBackoff.reset();
+        }
+    }
+
+    /** Deletes expired objects while the target refuses a label. Returns whether it did a step. */
+    private boolean expireWithoutWriter(boolean mayExpire) {
+        WriterSession current = context.progress().expiryOnlySession;
+        if (!Objects.equals(current, expiryOnlySession)) {
+            expiryOnlySession = current;
+            retentionWithoutWriter =
+                    current == null
+                            ? null
+                            : new Retention(current, archive, context, /* isExpiryOnly= */ true);
+            expiryBackoff.reset();
+        }
+        Retention retention = retentionWithoutWriter;
+        return mayExpire
+                && retention != null
+                && expiryBackoff.attempt(() ->
+                        retention.doWork(/* copyInProgress= */ null, /* isShortOfRoom= */ true));
     }
 
     /** The time until the next step, unless an upload wakes the maintenance earlier. */
@@ -126,17 +185,15 @@ final class BackupMaintenance {
         if (workers.copier.copyInProgress() != null || workers.copier.isWaitingForPermit()) {
             return POLL_NANOS;
         }
-        long nanos = workers.verifier.nanosUntilNextCheck();
+        long nanos =
+                Math.min(workers.verifier.nanosUntilNextCheck(), workers.retention.nanosUntilRun());
+        if (isShortOfRoom) {
+            nanos = Math.min(nanos, context.pace().settleNanos());
+        }
         if (workers.merger.hasPendingDeletions()) {
             nanos = Math.min(nanos, context.pace().checkIntervalNanos());
         }
-        for (RetryBackoff each :
-                List.of(
-                        checkBackoff,
-                        copyBackoff,
-                        mergeBackoff,
-                        deleteMergedBackoff,
-                        expiryBackoff)) {
+        for (RetryBackoff each : backoffs) {
             nanos = Math.min(nanos, each.nanosLeft());
         }
         return Math.max(POLL_NANOS, nanos);

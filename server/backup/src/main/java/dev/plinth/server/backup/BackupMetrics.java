@@ -2,9 +2,15 @@ package dev.plinth.server.backup;
 
 import dev.plinth.server.backup.archive.Copy;
 import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.restore.OtherHistory;
 import dev.plinth.server.observability.Counter;
 import dev.plinth.server.observability.Metrics;
+import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.ToLongFunction;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,6 +42,11 @@ final class BackupMetrics {
                 "plinth_backup_last_copy_timestamp_seconds",
                 "Time of the newest full copy that this member knows; 0 if there is none.",
                 () -> copyTimestampSeconds(progress.lastCheck()));
+        metrics.gauges(
+                "plinth_backup_other_histories",
+                "Histories of other clusters in the backup, which never expire: earlier ones, ones that are ahead of a forced start, and competing ones, which make a restore ask for --history.",
+                "relation",
+                () -> byRelation(progress::countOthers));
         failures =
                 metrics.counter("plinth_backup_failures_total", "Steps of the backup that failed.");
         losses =
@@ -48,6 +59,15 @@ final class BackupMetrics {
                 metrics.counter(
                         "plinth_backup_histories_total",
                         "Histories that this member began because it could not continue one.");
+    }
+
+    /** The series of a gauge that counts the histories of other clusters. */
+    static Map<String, Double> byRelation(ToLongFunction<OtherHistory.Relation> count) {
+        return Stream.of(OtherHistory.Relation.values())
+                .collect(
+                        Collectors.toMap(
+                                each -> each.name().toLowerCase(Locale.ROOT),
+                                each -> (double) count.applyAsLong(each)));
     }
 
     private static long revision(@Nullable Moment moment) {

@@ -1,7 +1,9 @@
 package dev.plinth.server.backup;
 
 import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.restore.OtherHistory;
 import dev.plinth.walio.io.Clock;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -48,6 +50,12 @@ final class BackupProgress {
 
     /** The session in which this member writes to the target; null while it does not. */
     volatile @Nullable WriterSession session;
+
+    /**
+     * While the target refuses the label of a new session: a session for the cluster's last
+     * segment, in which objects only expire. That may free the space for the label.
+     */
+    volatile @Nullable WriterSession expiryOnlySession;
 
     /** When the oldest change that is not uploaded yet began to wait. */
     volatile long waitingSinceNanos = NEVER;
@@ -115,6 +123,17 @@ final class BackupProgress {
         return isStillValid(current, check)
                 ? current.uploadedUpTo.moment()
                 : check.restorableUpTo();
+    }
+
+    /** The histories of other clusters; empty while this member has no session. */
+    List<OtherHistory> otherHistories() {
+        WriterSession current = session;
+        return current == null || !current.isStillLeader(leadership) ? List.of() : current.others;
+    }
+
+    /** How many histories of other clusters have this relation to the cluster. */
+    long countOthers(OtherHistory.Relation relation) {
+        return otherHistories().stream().filter(each -> each.relation() == relation).count();
     }
 
     double lagSeconds() {

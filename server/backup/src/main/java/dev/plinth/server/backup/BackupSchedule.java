@@ -51,13 +51,17 @@ public record BackupSchedule(
      * @param deltasPerMerge how many small objects with changes are merged into one
      * @param idleCheckIntervalNanos the time between two checks while nothing changes; 0 for the
      *     main store, which keeps sending heartbeats and checking while it is idle
+     * @param settleNanos how long a new segment must exist before the earlier ones may expire. If
+     *     the cluster is a clone, the original notices the segment meanwhile, and shows that it
+     *     runs
      */
     public record Pace(
             long heartbeatNanos,
             long checkIntervalNanos,
             boolean checksEachUpload,
             int deltasPerMerge,
-            long idleCheckIntervalNanos) {
+            long idleCheckIntervalNanos,
+            long settleNanos) {
         private static final long MINUTE = TimeUnit.MINUTES.toNanos(1);
 
         /**
@@ -86,7 +90,8 @@ public record BackupSchedule(
                     checkIntervalNanos,
                     checksEachUpload,
                     deltasPerMerge,
-                    /* idleCheckIntervalNanos= */ 0);
+                    /* idleCheckIntervalNanos= */ 0,
+                    3 * checkIntervalNanos);
         }
 
         /**
@@ -99,7 +104,8 @@ public record BackupSchedule(
                     heartbeatNanos,
                     checksEachUpload,
                     deltasPerMerge,
-                    360 * heartbeatNanos);
+                    360 * heartbeatNanos,
+                    settleNanos);
         }
 
         /**

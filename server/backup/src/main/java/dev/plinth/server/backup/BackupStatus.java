@@ -1,6 +1,8 @@
 package dev.plinth.server.backup;
 
+import dev.plinth.server.backup.restore.OtherHistory;
 import java.util.List;
+import java.util.Objects;
 
 /**
  * The state of a member's backup, as {@code plinth ctl backup status} shows it.
@@ -19,6 +21,7 @@ import java.util.List;
  * @param copyIndex the log index at which that copy began
  * @param copiedParts how many parts the copy in progress has stored; -1 if there is none
  * @param problems what keeps failing
+ * @param others the histories that other clusters have written to the target, oldest first
  */
 public record BackupStatus(
         boolean isInCharge,
@@ -32,4 +35,10 @@ public record BackupStatus(
         String copyTime,
         long copyIndex,
         int copiedParts,
-        List<String> problems) {}
+        List<String> problems,
+        List<OtherHistory> others) {
+    /** Accepts the status of a release up to 0.5.0, which has no {@code others}. */
+    public BackupStatus {
+        others = Objects.requireNonNullElse(others, List.of());
+    }
+}

@@ -10,7 +10,6 @@ import dev.plinth.server.backup.archive.CopyDraft;
 import dev.plinth.server.backup.archive.Ids;
 import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.archive.SegmentListing;
-import dev.plinth.server.backup.archive.ShareExceededException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -129,10 +128,10 @@ final class Copier {
     boolean doWork() throws IOException {
         try {
             return step();
-        } catch (ShareExceededException e) {
-            // The keyspace's folder is over its quota. That may last for days, so release the
-            // permit for the other keyspaces.
-            if (job != null) {
+        } catch (IOException e) {
+            // A full target may refuse for days, so release the permit for the other keyspaces.
+            // Their objects do not expire while they wait for it.
+            if (job != null && hasPermit) {
                 job.dropPart();
             }
             releasePermit();
@@ -387,6 +386,9 @@ final class Copier {
      */
     private boolean complete(Job running, Moment scanEnd) throws IOException {
         if (session.uploadedUpTo.moment().index() < scanEnd.index()) {
+            // The uploads may keep failing, and the copy needs no more memory.
+            running.dropPart();
+            releasePermit();
             context.progress().wantedUploadIndex.accumulateAndGet(scanEnd.index(), Math::max);
             return false;
         }

@@ -10,6 +10,7 @@ import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.archive.Segment;
 import dev.plinth.server.backup.archive.SegmentLabel;
 import dev.plinth.server.backup.archive.SegmentListing;
+import dev.plinth.server.backup.ownership.Succession;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -33,27 +34,22 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>If a copy is kept, so are all changes since its start. The object that marks a copy as
  * complete is deleted before its parts, so an interruption leaves no copy that looks complete but
- * is not. Another cluster may have another retention, so its segments stay until it has written
- * nothing for a long time. Even an idle cluster uploads a <em>heartbeat</em> at regular intervals.
+ * is not. A cluster deletes only the segments that it has written itself. Even an idle cluster
+ * uploads a <em>heartbeat</em> at regular intervals.
  */
 final class Expiry {
     /**
-     * How long another cluster must have written nothing before its segments are deleted, unless
-     * the retention is longer.
+     * How long a keyspace's earlier raft group must have written nothing before its segments are
+     * deleted, unless the retention is longer. A clone keeps the segments that it needs for as
+     * long.
      */
-    private static final long OTHER_CLUSTER_GRACE_MILLIS = TimeUnit.DAYS.toMillis(30);
+    private static final long GRACE_MILLIS = TimeUnit.DAYS.toMillis(30);
 
     /**
      * For this many heartbeat intervals, objects without a complete copy may belong to a copy that
      * another member is making.
      */
     private static final int ABANDONED_AFTER_HEARTBEATS = 60;
-
-    /**
-     * This cluster may have been restored from another one's backup. That other cluster counts as
-     * stopped once it has written nothing for this many heartbeat intervals.
-     */
-    private static final int STOPPED_AFTER_HEARTBEATS = 10;
 
     /** A lazy iterator over the names of objects to delete. */
     interface Names {
@@ -73,7 +69,7 @@ final class Expiry {
         this.session = session;
         this.archive = archive;
         this.context = context;
-        this.listing = new SegmentListing(archive);
+        this.listing = SegmentListing.ofReadable(archive);
         this.nowMillis = context.clock().wallMillis();
         this.retentionStartMillis = nowMillis - context.schedule().retentionMillis();
         this.abandonedBeforeMillis =
@@ -83,17 +79,17 @@ final class Expiry {
     /**
      * Returns the objects to delete, in the order of their deletion.
      *
-     * @param verifiedCopy the copy that the last check has found restorable, which must stay
      * @param copyInProgress the copy that this member is making, if any
      */
-    List<Names> plan(@Nullable Copy verifiedCopy, @Nullable CopyDraft copyInProgress)
-            throws IOException {
+    List<Names> plan(@Nullable CopyDraft copyInProgress) throws IOException {
         Segment own = listing.segment(session.segment);
         session.requireSegmentStillExists(own.label());
         List<Segment> managed = managedSegments(own);
         Set<Copy> kept = copiesToKeep(managed, own);
-        if (verifiedCopy != null) {
-            kept.add(verifiedCopy);
+        WriterSession.CheckResult lastCheck = session.lastCheck;
+        Copy usable = lastCheck == null ? newestUsableCopy(listing.history(own)) : lastCheck.copy();
+        if (usable != null) {
+            kept.add(usable);
         }
         Set<String> neededRuns = new HashSet<>();
         kept.forEach(copy -> copy.runs().forEach(run -> neededRuns.add(run.id())));
@@ -144,30 +140,27 @@ final class Expiry {
 
     /** The segments that this cluster's retention applies to, oldest first. */
     private List<Segment> managedSegments(Segment own) throws IOException {
-        // Collect this cluster's past: its own segment, the segments before that, and so on.
-        List<Segment> past = new ArrayList<>(List.of(own));
-        for (int i = 0; i < past.size(); i++) {
-            for (Segment other : listing.segments()) {
-                if (!past.contains(other) && isPredecessor(other, past.get(i))) {
-                    past.add(other);
-                }
+        Set<Segment> past = new Succession(listing).past(own, session.owner.id());
+        Map<String, Long> lastWriteMillisByHistory = new HashMap<>();
+        Set<String> earlierGroups = new HashSet<>();
+        for (Segment segment : listing.segments()) {
+            BackupHistory history = listing.history(segment);
+            lastWriteMillisByHistory.merge(history.name(), endMillis(segment), Math::max);
+            if (Succession.isEarlierGroup(history, session.label)) {
+                earlierGroups.add(history.name());
             }
         }
-        Map<String, Long> lastWriteMillisByHistory = new HashMap<>();
-        for (Segment segment : listing.segments()) {
-            lastWriteMillisByHistory.merge(
-                    listing.history(segment).name(), endMillis(segment), Math::max);
-        }
-        long graceStartMillis =
-                Math.min(retentionStartMillis, nowMillis - OTHER_CLUSTER_GRACE_MILLIS);
+        long graceStartMillis = Math.min(retentionStartMillis, nowMillis - GRACE_MILLIS);
         List<Segment> managed = new ArrayList<>();
         Set<Segment> neededByOthers = new HashSet<>();
         for (Segment segment : listing.segments()) {
             BackupHistory history = listing.history(segment);
+            boolean isSilent =
+                    lastWriteMillisByHistory.getOrDefault(history.name(), nowMillis)
+                            < graceStartMillis;
             if (past.contains(segment)
-                    || segment.label() == null
-                    || lastWriteMillisByHistory.getOrDefault(history.name(), nowMillis)
-                            < graceStartMillis) {
+                    || isDebris(segment)
+                    || (isSilent && earlierGroups.contains(history.name()))) {
                 managed.add(segment);
             } else if (endMillis(segment) >= graceStartMillis) {
                 // Its cluster may still run, and needs what it wrote before its restarts.
@@ -180,25 +173,25 @@ final class Expiry {
     }
 
     /**
-     * Whether {@code earlier} belongs to the past of {@code later}, and not to another cluster that
-     * still runs.
+     * Whether nothing can be restored from a segment, and nothing says whose it is. An upload that
+     * arrives after its segment was deleted leaves such a folder.
      */
-    private boolean isPredecessor(Segment earlier, Segment later) throws IOException {
-        SegmentLabel label = later.label();
-        if (label == null || !label.seen().containsKey(earlier.name())) {
-            return false;
+    private static boolean isDebris(Segment segment) throws IOException {
+        return segment.label() == null
+                && segment.labelDamage() == null
+                && segment.copies().isEmpty();
+    }
+
+    /** The newest copy whose objects are all listed; null if there is none. */
+    private @Nullable Copy newestUsableCopy(BackupHistory history) throws IOException {
+        for (Copy copy : history.copies().reversed()) {
+            if (archive.hasAllParts(copy)
+                    && history.lastReachable(copy.start(), _ -> true).index()
+                            >= copy.end().index()) {
+                return copy;
+            }
         }
-        if (!listing.isSuccessor(later, earlier)) {
-            // It still belongs to our past if our own history contains all of its log.
-            return listing.supersedes(listing.segment(session.segment), earlier);
-        }
-        // label.own() is the log entry that the writer of "later" proposed when it made the label.
-        // If "earlier" ends beyond that entry, "earlier" may belong to the cluster from whose
-        // backup this one was restored. It then counts as a predecessor only once that cluster has
-        // been silent for a while.
-        return earlier.endIndex() <= label.own().index()
-                || endMillis(earlier)
-                        < nowMillis - context.pace().heartbeatsToMillis(STOPPED_AFTER_HEARTBEATS);
+        return null;
     }
 
     private static long endMillis(Segment segment) throws IOException {

@@ -8,6 +8,7 @@ import dev.plinth.mvcc.codec.RevisionKey;
 import dev.plinth.server.backup.archive.Chunk;
 import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.archive.RecordFormat;
+import dev.plinth.server.backup.ownership.OwnLog;
 import dev.plinth.server.replication.consensus.ApplyLoop;
 import dev.plinth.walio.io.Clock;
 import java.lang.foreign.MemorySegment;
@@ -34,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Any thread may read. A reader copies without the lock, and then checks with the lock that
  * nothing was overwritten in the meantime.
  */
-public final class Journal implements ChangeListener {
+public final class Journal implements ChangeListener, OwnLog {
     /**
      * An entry may take at most the ring's capacity divided by this. A larger one leaves a hole.
      */
@@ -108,7 +109,7 @@ public final class Journal implements ChangeListener {
      */
     public Journal(
             Supplier<Backend> backend, KeyValueStore store, Clock clock, MemorySegment memory) {
-        this(backend, store, clock, new FlatRingBuffer(memory));
+        this(backend, store, clock, new RingBuffer.Flat(memory));
     }
 
     Journal(Supplier<Backend> backend, KeyValueStore store, Clock clock, RingBuffer ring) {
@@ -412,6 +413,61 @@ public final class Journal implements ChangeListener {
             }
         }
         return null;
+    }
+
+    @Override
+    public boolean contains(Moment entry) {
+        return find(entry) != null;
+    }
+
+    @Override
+    public synchronized boolean contradicts(Moment entry) {
+        Neighbors around = neighbors(entry.index());
+        Moment before = around.before();
+        Moment after = around.after();
+        if (before != null && before.index() == entry.index()) {
+            return !before.isSameEntry(entry);
+        }
+        // Between two adjacent entries, the log has only those that no journal records.
+        return around.areAdjacent()
+                || (before != null && before.revision() > entry.revision())
+                || (after != null && after.revision() < entry.revision());
+    }
+
+    @Override
+    public synchronized long revisionAt(long index) {
+        Neighbors around = neighbors(index);
+        Moment before = around.before();
+        return before != null && (before.index() == index || around.areAdjacent())
+                ? before.revision()
+                : 0;
+    }
+
+    /**
+     * The journal's entries around an index.
+     *
+     * @param before the last entry up to the index; null if there is none
+     * @param after the first later entry; null if there is none
+     * @param areAdjacent whether both exist, and no changes are missing between them
+     */
+    private record Neighbors(
+            @Nullable Moment before, @Nullable Moment after, boolean areAdjacent) {}
+
+    private Neighbors neighbors(long index) {
+        Moment before = null;
+        boolean followsHole = false;
+        for (long at = oldestPosition; at < ring.end(); ) {
+            at = loadHeaderAndSkip(at);
+            Moment moment = RecordFormat.moment(header, 0);
+            boolean isHole = header.getInt(0) == HOLE;
+            if (moment.index() > index) {
+                return new Neighbors(before, moment, before != null && !isHole && !followsHole);
+            }
+            // The hole for a leader's snapshot has no moment.
+            followsHole = moment.index() == 0;
+            before = followsHole ? before : moment;
+        }
+        return new Neighbors(before, /* after= */ null, /* areAdjacent= */ false);
     }
 
     /** Whether the journal has all changes since a place. */

@@ -65,6 +65,7 @@ final class KeyspaceBackup {
         maintenance.wake();
     }
 
+    /** Call this after a change of the leader, or of the main store's history ID. */
     void leaderChanged() {
         if (isAnnounced) {
             uploads.wake();
@@ -112,8 +113,12 @@ final class KeyspaceBackup {
             backup.onMemberAnnounced();
         }
         WriterSession before = progress.session;
+        long failuresBefore = context.metrics().failures.value();
         boolean didWork = backup.upload();
-        if (didWork || !Objects.equals(before, progress.session)) {
+        // While uploads fail, the maintenance must look for expired objects.
+        if (didWork
+                || !Objects.equals(before, progress.session)
+                || context.metrics().failures.value() > failuresBefore) {
             maintenance.wake();
         }
         long pauseNanos = backup.endUploadStep();
@@ -127,6 +132,7 @@ final class KeyspaceBackup {
         if (didWork
                 || (session != null
                         && (session.isSegmentLost
+                                || session.isOwnerInDoubt
                                 || progress.wantedUploadIndex.get()
                                         > session.uploadedUpTo.moment().index()))) {
             uploads.wake();

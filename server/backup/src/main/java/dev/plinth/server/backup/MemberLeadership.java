@@ -4,46 +4,67 @@ import dev.plinth.api.etcdserverpb.AlarmRequest;
 import dev.plinth.api.etcdserverpb.AlarmType;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.RequestHeader;
-import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.server.boot.extension.OpenedMember;
+import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.replication.member.EntryProposal;
 import dev.plinth.server.replication.member.LocalMember;
-import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.apply.EntryWriter;
+import dev.plinth.server.state.cluster.HistoryId;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.origin.Origin;
 import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.RefusedException;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Gives the backup what it needs from a running member: whether it leads, whether its data may be
  * corrupt, and ways to wait until its store is up to date.
  */
-public record MemberLeadership(LocalMember member, KeyValueStore store, AlarmStore alarms)
-        implements BackupLeadership {
+public record MemberLeadership(OpenedMember opened) implements BackupLeadership {
+    private LocalMember member() {
+        return opened.consensus().member();
+    }
+
     @Override
     public boolean leads() {
-        return member.leaderId() == member.memberId();
+        return member().leaderId() == member().memberId();
     }
 
     @Override
     public long term() {
-        return member.raftTerm();
+        return member().raftTerm();
     }
 
     @Override
     public String clusterId() {
-        return MemberIds.text(member.clusterId());
+        return MemberIds.text(member().clusterId());
+    }
+
+    @Override
+    public Origin origin() {
+        return opened.origin().get();
+    }
+
+    @Override
+    public @Nullable HistoryId historyId() {
+        return HistoryId.read(opened.backend().get());
+    }
+
+    @Override
+    public CompletableFuture<Void> proposeHistoryId(HistoryId id, long term) {
+        return new InternalProposer(member()).proposeRow(id.row(), term).toCompletableFuture();
     }
 
     @Override
     public boolean hasCorruptAlarm() {
-        return alarms.isActive(AlarmType.CORRUPT);
+        return opened.alarms().isActive(AlarmType.CORRUPT);
     }
 
     @Override
     public boolean mayHaveCorruptData() {
-        return alarms.mayBeCorrupt(member.memberId());
+        return opened.alarms().mayBeCorrupt(member().memberId());
     }
 
     /**
@@ -53,33 +74,34 @@ public record MemberLeadership(LocalMember member, KeyValueStore store, AlarmSto
      */
     @Override
     public CompletableFuture<Void> catchUp() {
-        long id = member.nextRequestId();
+        long id = member().nextRequestId();
         byte[] entry =
                 EntryWriter.encode(
                         InternalRaftRequest.ALARM_FIELD_NUMBER,
                         AlarmRequest.newBuilder().setAction(AlarmRequest.AlarmAction.GET).build(),
                         RequestHeader.newBuilder().setID(id).build());
         CompletableFuture<Void> outcome = new CompletableFuture<>();
-        member.propose(
-                new EntryProposal(id, entry) {
-                    @Override
-                    public void applied(ApplyResult result) {
-                        outcome.complete(null);
-                    }
+        member().propose(
+                        new EntryProposal(id, entry) {
+                            @Override
+                            public void applied(ApplyResult result) {
+                                outcome.complete(null);
+                            }
 
-                    @Override
-                    public void failed(RefusedException reason) {
-                        outcome.completeExceptionally(
-                                new IOException(
-                                        "the cluster commits nothing: " + reason.getMessage(),
-                                        reason));
-                    }
-                });
+                            @Override
+                            public void failed(RefusedException reason) {
+                                outcome.completeExceptionally(
+                                        new IOException(
+                                                "the cluster commits nothing: "
+                                                        + reason.getMessage(),
+                                                reason));
+                            }
+                        });
         return outcome;
     }
 
     @Override
     public CompletableFuture<Void> finishCompactions() {
-        return store.compactionBarrier().toCompletableFuture();
+        return opened.store().compactionBarrier().toCompletableFuture();
     }
 }

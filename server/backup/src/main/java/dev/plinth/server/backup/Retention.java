@@ -7,12 +7,13 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Deletes the backup's objects that {@link Expiry} finds expired, after each full copy and once an
- * hour. It takes small steps, so that its thread can check the backup in between. One thread uses
- * it, for one {@link WriterSession}.
+ * hour, or more often while the target takes no objects. It takes small steps, so that its thread
+ * can check the backup in between. One thread uses it, for one {@link WriterSession}.
  */
 final class Retention {
     /**
@@ -28,8 +29,15 @@ final class Retention {
     private Deque<Expiry.Names> plan = new ArrayDeque<>();
     private boolean isDue = true;
     private long lastPlanNanos;
+    private final boolean isExpiryOnly;
+    private final long createdNanos;
 
-    Retention(WriterSession session, Archive archive, BackupContext context) {
+    /**
+     * @param isExpiryOnly whether the session is a {@link BackupProgress#expiryOnlySession}
+     */
+    Retention(WriterSession session, Archive archive, BackupContext context, boolean isExpiryOnly) {
+        this.isExpiryOnly = isExpiryOnly;
+        this.createdNanos = context.clock().monotonicNanos();
         this.session = session;
         this.archive = archive;
         this.context = context;
@@ -46,22 +54,48 @@ final class Retention {
     }
 
     /**
+     * The time until a run that has only to wait; {@link BackupProgress#NEVER} if there is none.
+     */
+    long nanosUntilRun() {
+        long nanos = nanosUntilSettled();
+        return nanos > 0 ? nanos : BackupProgress.NEVER;
+    }
+
+    /**
+     * The time until the earlier segments may expire. The cluster may be a clone of one that still
+     * writes to them, and that one needs a moment to show it.
+     */
+    private long nanosUntilSettled() {
+        long settleNanos = context.pace().settleNanos();
+        long labelAgeNanos =
+                TimeUnit.MILLISECONDS.toNanos(
+                        context.clock().wallMillis() - session.label.own().millis());
+        boolean isSettled =
+                !isExpiryOnly && (session.label.seen().isEmpty() || labelAgeNanos >= settleNanos);
+        return isSettled ? 0 : context.nanosLeft(settleNanos, createdNanos);
+    }
+
+    /**
      * Does one step, if one is due. Returns whether it did.
      *
      * @param copyInProgress the full copy in progress, whose objects must stay; null if there is
      *     none
+     * @param isShortOfRoom whether uploads or copies fail, which may be for lack of space
      */
-    boolean doWork(@Nullable CopyDraft copyInProgress) throws IOException {
-        WriterSession.CheckResult lastCheck = session.lastCheck;
+    boolean doWork(@Nullable CopyDraft copyInProgress, boolean isShortOfRoom) throws IOException {
+        if (session.isOwnerInDoubt
+                || (session.isMainIdOutdated(context) && !session.label.mainId().isEmpty())) {
+            return false;
+        }
         if (plan.isEmpty()) {
-            if (lastCheck == null
-                    || !(isDue || context.hasPassed(periodNanos(context.pace()), lastPlanNanos))) {
+            long period =
+                    isShortOfRoom ? context.pace().settleNanos() : periodNanos(context.pace());
+            if ((session.lastCheck == null && !isExpiryOnly)
+                    || nanosUntilSettled() > 0
+                    || !(isDue || context.hasPassed(period, lastPlanNanos))) {
                 return false;
             }
-            plan =
-                    new ArrayDeque<>(
-                            new Expiry(session, archive, context)
-                                    .plan(lastCheck.copy(), copyInProgress));
+            plan = new ArrayDeque<>(new Expiry(session, archive, context).plan(copyInProgress));
             lastPlanNanos = context.clock().monotonicNanos();
             isDue = false;
         }

@@ -2,10 +2,12 @@ package dev.plinth.server.backup;
 
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.Ids;
-import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.archive.Segment;
 import dev.plinth.server.backup.archive.SegmentLabel;
 import dev.plinth.server.backup.archive.SegmentListing;
+import dev.plinth.server.backup.ownership.KeyRequirement;
+import dev.plinth.server.backup.ownership.OwnerChoice;
+import dev.plinth.server.state.cluster.HistoryId;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -30,9 +32,14 @@ import org.jspecify.annotations.Nullable;
  * announced itself after its start. The second is {@link SegmentLabel#own}, an entry proposed by
  * the leader that wrote the label. If the segment ends before either entry, the leader begins a new
  * segment that points to it.
+ *
+ * <p>The leader continues only the segments of its own cluster. {@link OwnerChoice} finds these,
+ * and the cluster's history ID. A new ID goes through the log before any label names it.
  */
 final class SegmentChooser {
-    /** How many of the newest segments of its cluster a leader looks at. */
+    /**
+     * How many of the newest segments with its cluster ID a leader looks at, for each history ID.
+     */
     private static final int LABELLED_SEGMENTS_MAX = 8;
 
     /** How many segments without a label it looks at. Release 0.3 wrote no labels. */
@@ -44,8 +51,10 @@ final class SegmentChooser {
      * @param newestSegments the latest segments that may be this cluster's, newest first
      * @param nextLabelNumber the number for a new label
      * @param term the raft term when the target was listed
+     * @param caughtUp completes when an entry that was proposed after the listing is applied
      */
     private record TargetListing(
+            SegmentListing segments,
             List<Segment> newestSegments,
             long nextLabelNumber,
             long term,
@@ -53,7 +62,8 @@ final class SegmentChooser {
 
     private final Archive archive;
     private final BackupContext context;
-    private volatile boolean hasSeenEncryption;
+    private final KeyRequirement ownKeyRequirement = new KeyRequirement();
+    private final KeyRequirement mainKeyRequirement = new KeyRequirement();
     private @Nullable TargetListing pendingListing;
     private @Nullable WriterSession lostSession;
     private long segmentLostAtNanos;
@@ -63,20 +73,18 @@ final class SegmentChooser {
         this.context = context;
     }
 
-    /**
-     * Fails if the target has or has had an encrypted segment, but this member has no key. Any
-     * thread.
-     */
-    void requireKeyIfEncrypted(List<String> segments) throws IOException {
-        // Remember this, because a directory that is empty later may be the mount point of the
-        // volume with the encrypted backup.
-        if (segments.stream().anyMatch(Ids::isEncrypted)) {
-            hasSeenEncryption = true;
+    /** Fails if the cluster's backup is encrypted, but this member has no key. Any thread. */
+    void requireKeyIfEncrypted() throws IOException {
+        if (!archive.keyId().isEmpty()) {
+            return;
         }
-        if (hasSeenEncryption && archive.keyId().isEmpty()) {
-            throw new IOException(
-                    "the backup is encrypted, but this member has no --backup-key-file, so it stores"
-                            + " nothing. To turn encryption off, use another --backup-url");
+        BackupLeadership own = context.leadership();
+        ownKeyRequirement.check(archive, own.clusterId(), own.historyId());
+        Backup.Shared shared = context.shared();
+        if (shared != null) {
+            // A new keyspace has no segment that could show that the key is missing.
+            mainKeyRequirement.check(
+                    shared.mainArchive(), shared.main().clusterId(), shared.main().historyId());
         }
     }
 
@@ -88,6 +96,7 @@ final class SegmentChooser {
 
     /** Drops the decision in progress, because this member no longer leads. */
     void cancel() {
+        context.progress().expiryOnlySession = null;
         pendingListing = null;
     }
 
@@ -117,105 +126,218 @@ final class SegmentChooser {
 
     private TargetListing listTarget() throws IOException {
         long term = context.leadership().term();
-        List<String> names = archive.segments();
-        requireKeyIfEncrypted(names);
-        Backup.Shared shared = context.shared();
-        if (shared != null && archive.keyId().isEmpty()) {
-            // A new keyspace has no segment that could show that the key is missing, so check the
-            // main store's.
-            requireKeyIfEncrypted(shared.mainArchive().segments());
-        }
-        failIfVolumeSeemsUnmounted(names);
+        SegmentListing listing = SegmentListing.ofReadable(archive);
+        List<Segment> all = listing.segments();
+        requireKeyIfEncrypted();
+        failIfVolumeSeemsUnmounted(all);
         List<Segment> newest = new ArrayList<>();
-        int labelled = 0;
+        Map<String, Integer> labelledByOwner = new HashMap<>();
         int unlabelled = 0;
         long highestNumber = 0;
-        for (Segment segment : new SegmentListing(archive).segments().reversed()) {
+        for (Segment segment : all.reversed()) {
             highestNumber = Math.max(highestNumber, segment.number());
             if (segment.mayBelongTo(context.leadership().clusterId())
                     && (segment.label() == null
                             ? unlabelled++ < UNLABELLED_SEGMENTS_MAX
-                            : labelled++ < LABELLED_SEGMENTS_MAX)
+                            : labelledByOwner.merge(segment.ownerId(), 1, Integer::sum)
+                                    <= LABELLED_SEGMENTS_MAX)
                     && segment.end() != null) {
                 newest.add(segment);
             }
         }
         // Catch up after the listing. Otherwise, a leader that was paused would take its
         // successor's segment for a foreign one.
-        return new TargetListing(newest, highestNumber + 1, term, context.leadership().catchUp());
+        return new TargetListing(
+                listing, newest, highestNumber + 1, term, context.leadership().catchUp());
     }
 
     /**
      * Fails for a while after the target has lost its segments, in case its volume is only
      * unmounted. A full copy into an empty mount point would fill the wrong disk.
      */
-    private void failIfVolumeSeemsUnmounted(List<String> names) throws IOException {
+    private void failIfVolumeSeemsUnmounted(List<Segment> all) throws IOException {
         WriterSession ended = lostSession;
         if (ended != null
                 && !context.hasPassed(context.pace().heartbeatNanos(), segmentLostAtNanos)
-                && names.stream().allMatch(ended.segment::equals)
-                && new SegmentListing(archive).segment(ended.segment).label() == null) {
+                && all.stream()
+                        .allMatch(each ->
+                                each.name().equals(ended.segment) && each.label() == null)) {
             throw new IOException(ended.missingLabelMessage());
         }
     }
 
-    private WriterSession decide(
+    /** Returns the session; null while a history ID goes through the log. */
+    private @Nullable WriterSession decide(
             TargetListing listed, Journal.Place journalEnd, long firstUniqueIndex)
             throws IOException {
-        Map<String, Long> endIndexes = new HashMap<>();
-        for (Segment segment : listed.newestSegments()) {
-            endIndexes.put(segment.name(), segment.endIndex());
+        BackupLeadership leadership = context.leadership();
+        HistoryId stored = leadership.historyId();
+        String mainId = context.mainId();
+        OwnerChoice choice =
+                new OwnerChoice(
+                        listed.segments(),
+                        listed.newestSegments(),
+                        new OwnerChoice.Leader(
+                                leadership.clusterId(),
+                                stored,
+                                leadership.origin(),
+                                mainId,
+                                context.journal(),
+                                firstUniqueIndex,
+                                journalEnd.moment()));
+        HistoryId owner =
+                choice.choose(() -> Ids.make(context.clock().wallMillis(), context.random()));
+        if (!owner.equals(stored)) {
+            context.progress().expiryOnlySession = null;
+            pendingListing =
+                    new TargetListing(
+                            listed.segments(),
+                            listed.newestSegments(),
+                            listed.nextLabelNumber(),
+                            listed.term(),
+                            leadership.proposeHistoryId(owner, listed.term()));
+            return step(firstUniqueIndex);
         }
-        warnOfOtherKey(listed.newestSegments());
-        // The sort is stable, so among those with the same end, the newest comes first.
-        List<Segment> latestEndFirst = new ArrayList<>(listed.newestSegments());
-        latestEndFirst.sort(
-                Comparator.comparing((Segment each) -> endIndexes.get(each.name())).reversed());
-        for (Segment segment : latestEndFirst) {
-            Journal.Place end = endInJournal(segment);
-            if (end != null) {
-                boolean mayAppend =
-                        end.moment().index() >= firstUniqueIndex
-                                && mayAppendTo(segment, end, listed.newestSegments());
-                SegmentLabel label = segment.label();
-                String history = label == null ? segment.name() : label.history();
-                logChoice("continuing the backup", history, end.moment());
-                if (mayAppend && label != null) {
-                    return new WriterSession(segment.name(), label, end, listed.term());
-                }
-                // Either add a label to a segment of release 0.3, or begin a segment that continues
-                // this one.
-                String name = mayAppend ? segment.name() : newName();
-                endIndexes.remove(name);
-                return writeLabelAndBegin(
-                        listed,
-                        name,
-                        newLabel(
-                                history,
-                                listed,
-                                mayAppend ? null : segment.name(),
-                                end,
-                                journalEnd,
-                                endIndexes),
-                        end);
+        SegmentLabel newestLabel = choice.newestLabel(owner);
+        // A member may lack the main store's row, if it has run an older release.
+        if ("".equals(mainId) && newestLabel != null) {
+            mainId = newestLabel.mainId();
+        }
+        return new Decision(listed, choice.ownSegments(owner), owner, mainId, journalEnd)
+                .begin(firstUniqueIndex);
+    }
+
+    /** Chooses the segment, once the cluster's history ID is known. */
+    private final class Decision {
+        private final TargetListing listed;
+
+        /** The cluster's latest segments, newest first. */
+        private final List<Segment> own;
+
+        private final HistoryId owner;
+        private final @Nullable String mainId;
+        private final Journal.Place journalEnd;
+        private final Map<String, Long> endIndexes = new HashMap<>();
+
+        Decision(
+                TargetListing listed,
+                List<Segment> own,
+                HistoryId owner,
+                @Nullable String mainId,
+                Journal.Place journalEnd)
+                throws IOException {
+            this.listed = listed;
+            this.own = own;
+            this.owner = owner;
+            this.mainId = mainId;
+            this.journalEnd = journalEnd;
+            for (Segment segment : own) {
+                endIndexes.put(segment.name(), segment.endIndex());
             }
         }
-        String name = newName();
-        WriterSession session =
-                writeLabelAndBegin(
-                        listed,
-                        name,
-                        newLabel(
-                                name,
-                                listed,
-                                /* parent= */ null,
-                                /* start= */ journalEnd,
-                                journalEnd,
-                                endIndexes),
-                        journalEnd);
-        logChoice("beginning a new history of the backup", name, journalEnd.moment());
-        context.metrics().histories.increment();
-        return session;
+
+        WriterSession begin(long firstUniqueIndex) throws IOException {
+            // The sort is stable, so among those with the same end, the newest comes first.
+            List<Segment> latestEndFirst = new ArrayList<>(own);
+            latestEndFirst.sort(
+                    Comparator.comparing((Segment each) -> endIndexes.get(each.name())).reversed());
+            for (Segment segment : latestEndFirst) {
+                Journal.Place end = endInJournal(segment);
+                if (end != null) {
+                    boolean mayAppend =
+                            end.moment().index() >= firstUniqueIndex && mayAppendTo(segment, end);
+                    return announce("continuing the backup", continueFrom(segment, end, mayAppend));
+                }
+            }
+            String name = newName();
+            WriterSession session =
+                    writeLabel(name, /* history= */ name, /* parent= */ null, journalEnd);
+            context.metrics().histories.increment();
+            return announce("beginning a new history of the backup", session);
+        }
+
+        private WriterSession continueFrom(Segment segment, Journal.Place end, boolean mayAppend)
+                throws IOException {
+            SegmentLabel label = segment.label();
+            if (mayAppend && label != null) {
+                return new WriterSession(segment.name(), label, owner, end, listed.term());
+            }
+            String history = label == null ? segment.name() : label.history();
+            if (mayAppend) {
+                // This adds a label to a segment of release 0.3.
+                endIndexes.remove(segment.name());
+                return writeLabel(segment.name(), history, /* parent= */ null, end);
+            }
+            return writeLabel(newName(), history, segment.name(), end);
+        }
+
+        /**
+         * Whether this member may append to a segment. The label must have the key and the IDs that
+         * a new one would have. The segment must also be the newest, since only a new label can say
+         * that a segment is newer than another.
+         */
+        private boolean mayAppendTo(Segment segment, Journal.Place end) {
+            SegmentLabel label = segment.label();
+            return label == null
+                    ? segment.labelDamage() == null
+                    : label.key().equals(archive.keyId())
+                            && owner.equals(label.owner())
+                            && Objects.equals(mainId, label.main())
+                            && label.own().index() <= end.moment().index()
+                            && own.getFirst().equals(segment);
+        }
+
+        private WriterSession writeLabel(
+                String segment, String history, @Nullable String parent, Journal.Place start)
+                throws IOException {
+            SegmentLabel label =
+                    new SegmentLabel(
+                            history,
+                            context.leadership().clusterId(),
+                            listed.nextLabelNumber(),
+                            archive.keyId(),
+                            parent,
+                            start.moment(),
+                            journalEnd.moment(),
+                            endIndexes,
+                            owner,
+                            mainId);
+            try {
+                context.metrics().writtenBytes.add(archive.write(segment, label));
+            } catch (IOException e) {
+                allowExpiry();
+                throw e;
+            }
+            return new WriterSession(segment, label, owner, start, listed.term());
+        }
+
+        /**
+         * Lets the cluster's objects expire without a new label, because the target may be full.
+         */
+        private void allowExpiry() {
+            SegmentLabel label = own.isEmpty() ? null : own.getFirst().label();
+            WriterSession earlier = context.progress().expiryOnlySession;
+            if (label == null) {
+                context.progress().expiryOnlySession = null;
+            } else if (earlier == null || !earlier.label.equals(label)) {
+                context.progress().expiryOnlySession =
+                        new WriterSession(
+                                own.getFirst().name(), label, owner, journalEnd, listed.term());
+            }
+        }
+
+        private WriterSession announce(String what, WriterSession session) {
+            context.progress().expiryOnlySession = null;
+            warnOfOtherKey(own);
+            context.log()
+                    .info(
+                            what,
+                            "history",
+                            session.label.history(),
+                            "revision",
+                            session.start.moment().revision());
+            return session;
+        }
     }
 
     /**
@@ -230,20 +352,6 @@ final class SegmentChooser {
         }
         Journal.Place end = context.journal().find(Objects.requireNonNull(segment.end()));
         return end != null && context.journal().hasAllAfter(end) ? end : null;
-    }
-
-    /**
-     * Whether this member may append to a segment. The segment must use this member's encryption
-     * key, since a segment has only one. The segment must also be the newest, since only a new
-     * label can say that a segment is newer than another.
-     */
-    private boolean mayAppendTo(Segment segment, Journal.Place end, List<Segment> newest) {
-        SegmentLabel label = segment.label();
-        return label == null
-                ? segment.labelDamage() == null
-                : label.key().equals(archive.keyId())
-                        && label.own().index() <= end.moment().index()
-                        && newest.getFirst().equals(segment);
     }
 
     private void warnOfOtherKey(List<Segment> newest) {
@@ -263,34 +371,5 @@ final class SegmentChooser {
 
     private String newName() {
         return archive.newSegmentName(context.clock().wallMillis(), context.random());
-    }
-
-    private SegmentLabel newLabel(
-            String history,
-            TargetListing listed,
-            @Nullable String parent,
-            Journal.Place start,
-            Journal.Place journalEnd,
-            Map<String, Long> endIndexes) {
-        return new SegmentLabel(
-                history,
-                context.leadership().clusterId(),
-                listed.nextLabelNumber(),
-                archive.keyId(),
-                parent,
-                start.moment(),
-                journalEnd.moment(),
-                endIndexes);
-    }
-
-    private WriterSession writeLabelAndBegin(
-            TargetListing listed, String segment, SegmentLabel label, Journal.Place start)
-            throws IOException {
-        context.metrics().writtenBytes.add(archive.write(segment, label));
-        return new WriterSession(segment, label, start, listed.term());
-    }
-
-    private void logChoice(String what, String history, Moment at) {
-        context.log().info(what, "history", history, "revision", at.revision());
     }
 }

@@ -7,6 +7,7 @@ import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.config.BackupConfig;
 import dev.plinth.server.observability.Metrics;
+import dev.plinth.server.state.cluster.HistoryId;
 import dev.plinth.walio.io.Clock;
 import java.security.SecureRandom;
 import java.util.Collections;
@@ -61,6 +62,7 @@ public final class SharedBackups implements AutoCloseable {
     /** The maximum number of series of {@code plinth_keyspace_backup_in_trouble}. */
     private static final int TROUBLED_KEYSPACES_MAX = 100;
 
+    private static final long MAIN_ID_POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final long STOP_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(4);
 
     private final Target target;
@@ -72,6 +74,13 @@ public final class SharedBackups implements AutoCloseable {
     private final Threads threads;
     private final RandomGenerator random;
     private final BackupStepRunner monitorRunner;
+    private final BackupStepRunner mainIdRunner;
+
+    /**
+     * The main store's history ID; empty while it has none. It is kept here, because reading it
+     * waits for the main store's apply loop.
+     */
+    private volatile String mainId = "";
 
     /**
      * The running backups, with the names of their keyspaces. The map keeps its order, so that a
@@ -90,6 +99,7 @@ public final class SharedBackups implements AutoCloseable {
      * @param metrics the main store's metrics
      */
     SharedBackups(
+            BackupLeadership main,
             BackupConfig settings,
             Target target,
             Function<Target, Archive> archiveFactory,
@@ -97,6 +107,7 @@ public final class SharedBackups implements AutoCloseable {
             Clock clock,
             Metrics metrics) {
         this(
+                main,
                 settings,
                 target,
                 archiveFactory,
@@ -108,10 +119,12 @@ public final class SharedBackups implements AutoCloseable {
     }
 
     /**
+     * @param main the main store's member
      * @param threads are closed when this object is closed
      * @param random must be safe for these threads
      */
     public SharedBackups(
+            BackupLeadership main,
             BackupConfig settings,
             Target target,
             Function<Target, Archive> archiveFactory,
@@ -125,7 +138,11 @@ public final class SharedBackups implements AutoCloseable {
         this.schedule = BackupSchedule.of(settings, pace.forKeyspace());
         this.clock = clock;
         this.shared =
-                new Backup.Shared(archiveFactory.apply(target), new Semaphore(COPIES_AT_ONCE));
+                new Backup.Shared(
+                        main,
+                        () -> mainId,
+                        archiveFactory.apply(target),
+                        new Semaphore(COPIES_AT_ONCE));
         this.journals = new JournalPool(settings.bufferBytes(), clock);
         this.skipStopWaitUntilNanos = clock.monotonicNanos();
         this.threads = threads;
@@ -140,6 +157,17 @@ public final class SharedBackups implements AutoCloseable {
                             return pace.checkIntervalNanos();
                         });
         monitorRunner.wake();
+        this.mainIdRunner =
+                new BackupStepRunner(
+                        threads.maintenance(), threads::schedule, () -> readMainId(main));
+        mainIdRunner.wake();
+        metrics.gauges(
+                "plinth_keyspace_backup_other_histories",
+                "The sum of plinth_backup_other_histories over the keyspaces that this member leads.",
+                "relation",
+                () ->
+                        BackupMetrics.byRelation(relation ->
+                                progress().mapToLong(each -> each.countOthers(relation)).sum()));
         metrics.counter(
                 "plinth_keyspace_backup_losses_total",
                 "Times that this member found stored objects of a keyspace missing or unreadable.",
@@ -166,6 +194,17 @@ public final class SharedBackups implements AutoCloseable {
                 "plinth_keyspace_backup_failing",
                 "Keyspaces whose backup keeps failing on this member. Its log names them.",
                 () -> (double) progress().filter(each -> !each.problems.isEmpty()).count());
+    }
+
+    /** Passes on a change of the main store's ID. Returns the nanoseconds until the next call. */
+    private long readMainId(BackupLeadership main) {
+        HistoryId stored = main.historyId();
+        String id = stored == null ? "" : stored.id();
+        if (!id.equals(mainId)) {
+            mainId = id;
+            copyOfRunning().keySet().forEach(KeyspaceBackup::leaderChanged);
+        }
+        return MAIN_ID_POLL_NANOS;
     }
 
     private Map<KeyspaceBackup, String> copyOfRunning() {
@@ -271,6 +310,7 @@ public final class SharedBackups implements AutoCloseable {
     @Override
     public void close() {
         var _ = monitorRunner.close();
+        var _ = mainIdRunner.close();
         threads.close();
         journals.close();
     }

@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
  * those of its successor, and say the same.
  */
 final class Uploader {
+    /** The key under which failing uploads are listed in {@link BackupProgress#problems}. */
+    static final String PROBLEM_KEY = "upload changes";
+
     private static final long RETRY_PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(2);
     private static final long KEYSPACE_RETRY_PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(10);
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
@@ -48,7 +51,7 @@ final class Uploader {
         this.writer = new DeltaWriter(archive, context);
         this.retries =
                 new RetryBackoff(
-                        "upload changes",
+                        PROBLEM_KEY,
                         Math.min(
                                 context.pace().isForKeyspace()
                                         ? KEYSPACE_RETRY_PAUSE_NANOS_MAX
@@ -98,6 +101,10 @@ final class Uploader {
         if (!leads || firstUniqueIndex == Long.MAX_VALUE) {
             flushAndEndSession();
             return false;
+        }
+        if (last != null && (last.isOwnerInDoubt || last.isMainIdOutdated(context))) {
+            flush();
+            progress.session = null;
         }
         WriterSession current = dropSessionIfLost();
         updateLag(current);

@@ -6,6 +6,8 @@ import dev.plinth.server.backup.archive.BadObjectException;
 import dev.plinth.server.backup.archive.Copy;
 import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.archive.SegmentLabel;
+import dev.plinth.server.backup.restore.OtherHistory;
+import dev.plinth.server.state.cluster.HistoryId;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -43,6 +45,10 @@ final class WriterSession {
 
     final String segment;
     final SegmentLabel label;
+
+    /** The cluster's history ID. The label lacks it if an older release has written that. */
+    final HistoryId owner;
+
     private final long term;
 
     /** The journal's place at which this session's uploads begin. */
@@ -60,7 +66,15 @@ final class WriterSession {
     /** Whether the target no longer has the segment. The session ends then. */
     volatile boolean isSegmentLost;
 
-    WriterSession(String segment, SegmentLabel label, Journal.Place start, long term) {
+    /** Whether the cluster may need a new history ID. The session ends then. */
+    volatile boolean isOwnerInDoubt;
+
+    /** The histories of other clusters, as last seen. */
+    volatile List<OtherHistory> others = List.of();
+
+    WriterSession(
+            String segment, SegmentLabel label, HistoryId owner, Journal.Place start, long term) {
+        this.owner = owner;
         this.term = term;
         this.segment = segment;
         this.label = label;
@@ -71,6 +85,12 @@ final class WriterSession {
     /** Whether this member still leads in the term in which it began this session. */
     boolean isStillLeader(BackupLeadership leadership) {
         return leadership.leads() && leadership.term() == term;
+    }
+
+    /** Whether this is a keyspace's session, and its label does not name the main store's ID. */
+    boolean isMainIdOutdated(BackupContext context) {
+        String mainId = context.mainId();
+        return mainId != null && !mainId.isEmpty() && !mainId.equals(label.mainId());
     }
 
     /** Reads the segment's label. Fails, and ends the session, unless the target still has it. */

@@ -3,10 +3,12 @@ package dev.plinth.server.testing;
 import dev.plinth.server.backup.archive.ShareExceededException;
 import dev.plinth.server.backup.archive.Target;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -27,6 +29,9 @@ public final class MemoryTarget implements Target {
     /** Says for the name of each new object whether its keyspace has used up its share. */
     public Predicate<String> exceedsShare = _ -> false;
 
+    /** Says for the name of an object whether another Unix user owns it. */
+    public Predicate<String> isForbidden = _ -> false;
+
     /** Like a bucket with a retention policy. */
     public boolean refusesDeletions;
 
@@ -38,6 +43,8 @@ public final class MemoryTarget implements Target {
 
     /** The most names that one call has returned. */
     public final AtomicInteger longestListing = new AtomicInteger();
+
+    private final Map<String, MemoryTarget> inner = new ConcurrentSkipListMap<>();
 
     public List<String> names(String containing) {
         return objects.keySet().stream().filter(name -> name.contains(containing)).toList();
@@ -63,6 +70,9 @@ public final class MemoryTarget implements Target {
     @Override
     public byte[] get(String name) throws IOException {
         check(false);
+        if (isForbidden.test(name)) {
+            throw new AccessDeniedException(name);
+        }
         reads.incrementAndGet();
         byte[] object = objects.get(name);
         if (object == null) {
@@ -98,6 +108,12 @@ public final class MemoryTarget implements Target {
             folders.add(name.split("/")[0]);
         }
         return folders;
+    }
+
+    /** Returns a separate target, which {@link #folders} does not list. It has no faults. */
+    @Override
+    public MemoryTarget within(String folder) {
+        return inner.computeIfAbsent(folder, _ -> new MemoryTarget());
     }
 
     @Override

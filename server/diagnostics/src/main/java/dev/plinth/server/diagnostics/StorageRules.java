@@ -4,6 +4,7 @@ import dev.plinth.server.diagnostics.Diagnosis.Severity;
 import dev.plinth.server.diagnostics.MetricsPage.Reading;
 import dev.plinth.server.observability.SafeText;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * The checks of {@code plinth ctl doctor} about a member's disk, its database and its backup. Each
@@ -193,6 +194,39 @@ final class StorageRules {
         evaluation.addOkIfNoFinding("compaction", history, revisions);
     }
 
+    private void checkOtherHistories() {
+        String remedy =
+                "plinth ctl backup status names the history, and says how to restore or remove it.";
+        if (hasOtherHistory("competing")) {
+            evaluation.addFinding(
+                    Severity.WARNING,
+                    "backup",
+                    "the backup also has the history of another or a lost cluster, so a restore needs --history",
+                    remedy);
+        }
+        if (hasOtherHistory("ahead")) {
+            evaluation.addFinding(
+                    Severity.WARNING,
+                    "backup",
+                    "the backup has writes that this cluster lacks since its forced start",
+                    remedy);
+        }
+        if (hasOtherHistory("earlier")) {
+            evaluation.addFinding(
+                    Severity.NOTE,
+                    "backup",
+                    "the backup keeps the history of an earlier cluster, which never expires",
+                    remedy);
+        }
+    }
+
+    private boolean hasOtherHistory(String relation) {
+        return Stream.of("plinth_backup_other_histories", "plinth_keyspace_backup_other_histories")
+                .flatMap(name -> metrics.all(name).stream())
+                .anyMatch(
+                        series -> series.label("relation").equals(relation) && series.value() > 0);
+    }
+
     private void checkBackup() {
         if (!metrics.has("plinth_backup_in_charge")) {
             evaluation.addFinding(
@@ -243,6 +277,7 @@ final class StorageRules {
                             + (keyspaces.size() > LISTED_KEYSPACES_MAX ? " and more" : ""),
                     "plinth ctl backup status has the errors. Check that the target of --backup-url is reachable and has room.");
         }
+        checkOtherHistories();
         if (metrics.sum("plinth_backup_losses_total")
                         + metrics.sum("plinth_keyspace_backup_losses_total")
                 > 0) {

@@ -35,6 +35,7 @@ record BackupCommand(CtlContext context) implements Command.Action {
                                 .describe(
                                         """
                                         The exit code is 1 if nothing can be restored, or if a step of the backup keeps failing.
+                                        The status also lists the histories that other clusters have written to the same URL.
                                         This includes all keyspaces, unless --keyspace names one store, such as main.
                                         """));
     }

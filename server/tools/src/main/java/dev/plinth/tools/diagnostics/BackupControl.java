@@ -15,6 +15,7 @@ import dev.plinth.keyspaces.admin.KeyspaceLookup;
 import dev.plinth.keyspaces.admin.MemberReport;
 import dev.plinth.server.backup.BackupReport;
 import dev.plinth.server.backup.BackupStatus;
+import dev.plinth.server.backup.restore.OtherHistory;
 import dev.plinth.server.clients.api.InsightCalls;
 import dev.plinth.server.clients.call.OtherStores;
 import dev.plinth.server.state.cluster.MemberIds;
@@ -27,6 +28,7 @@ import io.grpc.Deadline;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
@@ -140,6 +142,7 @@ public final class BackupControl {
             rows.add(row("keyspaces", summary(keyspaceBackups)));
             problemLines(keyspaceBackups).forEach(problem -> rows.add(row("problem", problem)));
         }
+        rows.addAll(otherHistoryRows(status, keyspaceBackups));
         if (layout == ResultFormat.JSON) {
             console.println(json(status, keyspaceBackups));
         } else if (layout == ResultFormat.TABLE) {
@@ -154,6 +157,47 @@ public final class BackupControl {
                 || !problemLines(keyspaceBackups).isEmpty()) {
             throw ToolFailure.silent(/* code= */ 1);
         }
+    }
+
+    /** Returns the lines for the histories that other clusters have written, with advice. */
+    private static List<List<String>> otherHistoryRows(
+            BackupStatus main, List<KeyspaceBackup> keyspaces) {
+        List<List<String>> rows = new ArrayList<>();
+        main.others().forEach(other -> rows.add(row(title(other), "history " + other)));
+        List<List<String>> ofKeyspaces = new ArrayList<>();
+        for (KeyspaceBackup each : keyspaces) {
+            BackupStatus status = each.status();
+            for (OtherHistory other : status == null ? List.<OtherHistory>of() : status.others()) {
+                ofKeyspaces.add(
+                        row(title(other), "keyspace " + each.name() + ": history " + other));
+            }
+        }
+        // The warnings come first, so that the limit does not hide them.
+        ofKeyspaces.sort(Comparator.comparing((List<String> row) -> row.getFirst()).reversed());
+        ofKeyspaces.stream().limit(PROBLEMS_MAX).forEach(rows::add);
+        if (ofKeyspaces.size() > PROBLEMS_MAX) {
+            rows.add(
+                    row(
+                            "other",
+                            "and "
+                                    + (ofKeyspaces.size() - PROBLEMS_MAX)
+                                    + " more histories of keyspaces, which --write-out json names"));
+        }
+        if (!rows.isEmpty()) {
+            rows.add(
+                    row(
+                            "advice",
+                            "other clusters' histories never expire. To get one's data, give its --history to plinth util backup get or restore."
+                                    + " To delete it, run plinth util backup remove --from URL --history NAME"
+                                    + (ofKeyspaces.isEmpty()
+                                            ? ""
+                                            : ", first for the main store; a keyspace's URL ends with /keyspaces/KEYSPACE")));
+        }
+        return rows;
+    }
+
+    private static String title(OtherHistory other) {
+        return other.relation() == OtherHistory.Relation.EARLIER ? "other" : "warning";
     }
 
     private static String json(BackupStatus main, List<KeyspaceBackup> keyspaceBackups) {
@@ -257,6 +301,11 @@ public final class BackupControl {
                                     + finalStatus.history()
                                     + "."));
             console.flush();
+        }
+        for (OtherHistory other : finalStatus.others()) {
+            if (other.relation() != OtherHistory.Relation.EARLIER) {
+                console.error(ResultFormat.escape("Warning: another cluster's history " + other));
+            }
         }
         List<KeyspaceBackup> keyspaceBackups =
                 coversKeyspaces

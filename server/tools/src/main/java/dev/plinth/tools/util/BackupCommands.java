@@ -37,6 +37,10 @@ record BackupCommands(UtilContext context, Map<String, String> environment) {
                                                 "list the space that each store takes instead, including deleted keyspaces")),
                                 new BackupInspector(context.console())::list),
                         withOpenBackup(
+                                BackupRemoval.command(),
+                                List.of(),
+                                new BackupRemoval(context)::run),
+                        withOpenBackup(
                                 BackupRestore.command(),
                                 BackupSource.GOAL_FLAGS,
                                 new BackupRestore(context)::run),

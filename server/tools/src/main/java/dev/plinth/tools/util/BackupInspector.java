@@ -8,9 +8,12 @@ import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.server.backup.archive.Archive;
+import dev.plinth.server.backup.archive.Failures;
 import dev.plinth.server.backup.restore.ContentCheck;
+import dev.plinth.server.backup.restore.HistoryChoice;
 import dev.plinth.server.backup.restore.HistoryChoice.Candidate;
 import dev.plinth.server.backup.restore.HistorySummary;
+import dev.plinth.server.backup.restore.RestoreGoal;
 import dev.plinth.server.observability.ByteSizes;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.tools.print.Table;
@@ -37,11 +40,22 @@ record BackupInspector(Console console) {
                     "to time",
                     "copies",
                     "size",
-                    "cluster");
+                    "cluster",
+                    "cluster began",
+                    "state");
 
-    /** One history, with the result of checking its objects and the periods that it can restore. */
+    /**
+     * One history, with the result of checking its objects and the periods that it can restore.
+     *
+     * @param state see {@link #state}
+     * @param beginning how its cluster began
+     */
     private record CheckedHistory(
-            Candidate candidate, ContentCheck check, HistorySummary summary) {}
+            Candidate candidate,
+            ContentCheck check,
+            HistorySummary summary,
+            String state,
+            String beginning) {}
 
     private record StoreSize(String store, long bytes) {}
 
@@ -115,11 +129,44 @@ record BackupInspector(Console console) {
         if (histories.stream().allMatch(each -> each.summary().spans().isEmpty())) {
             throw ToolFailure.error("the backup has no complete copy yet");
         }
+        requireRestorable(source, flags, histories);
         if (!faultyKeyspaces.isEmpty()) {
             throw ToolFailure.error(
                     "the backup of these keyspaces is missing or damaged: "
                             + String.join(", ", faultyKeyspaces));
         }
+    }
+
+    /** Fails if a restore of the newest state would, although no object is damaged. */
+    private static void requireRestorable(
+            BackupSource source, ParsedFlags flags, List<CheckedHistory> histories)
+            throws ToolFailure {
+        Candidate newest;
+        try {
+            newest =
+                    source.histories()
+                            .choose(flags.text("history"), RestoreGoal.NEWEST, source::warn);
+        } catch (IOException e) {
+            throw ToolFailure.error("a restore would fail: " + Failures.text(e));
+        }
+        for (CheckedHistory each : histories) {
+            List<HistorySummary.Span> spans = each.summary().spans();
+            if (each.candidate().equals(newest)
+                    && (spans.isEmpty()
+                            || spans.getLast().last().index() < newest.last().index())) {
+                throw ToolFailure.error(
+                        "a restore would fail, because no copy leads to the end of "
+                                + newest.name());
+            }
+        }
+    }
+
+    /** Says whether a restore takes a history, passes over it, or must be told. */
+    private static String state(Candidate history, List<Candidate> current) {
+        if (!current.contains(history)) {
+            return "earlier";
+        }
+        return current.size() == 1 ? "newest" : "competing";
     }
 
     /**
@@ -131,6 +178,8 @@ record BackupInspector(Console console) {
             throws IOException, ToolFailure {
         boolean isJson = isJson(flags);
         List<Candidate> candidates = source.histories().named(flags.text("history"));
+        HistoryChoice choice = source.histories();
+        List<Candidate> current = choice.currentHistories(choice.named(/* name= */ ""));
         List<CheckedHistory> histories = new ArrayList<>();
         for (Candidate candidate : candidates) {
             ContentCheck check =
@@ -141,7 +190,9 @@ record BackupInspector(Console console) {
                     new CheckedHistory(
                             candidate,
                             check,
-                            HistorySummary.of(source.archive(), candidate.history(), check)));
+                            HistorySummary.of(source.archive(), candidate.history(), check),
+                            state(candidate, current),
+                            candidate.beginning()));
         }
         source.endProgress();
         console.print(isJson ? json(histories) : table(histories));
@@ -160,7 +211,7 @@ record BackupInspector(Console console) {
         }
         if (currentHistories.size() > 1) {
             source.warn(
-                    "more than one cluster may have written to this URL, so a restore may need --history");
+                    "more than one cluster may have written to this URL, so a restore needs --history. backup remove deletes a history that you do not need");
         }
         return histories;
     }
@@ -179,7 +230,9 @@ record BackupInspector(Console console) {
                                 span.last().time(),
                                 Integer.toString(span.copies()),
                                 size,
-                                history.candidate().cluster()));
+                                history.candidate().cluster(),
+                                history.beginning(),
+                                history.state()));
                 // The size is that of the whole history, so only its first row shows it.
                 size = "";
             }
@@ -200,6 +253,8 @@ record BackupInspector(Console console) {
                 one.addProperty("copies", span.copies());
                 one.addProperty("historyBytes", history.summary().bytes());
                 one.addProperty("cluster", history.candidate().cluster());
+                one.addProperty("clusterBegan", history.beginning());
+                one.addProperty("state", history.state());
                 spans.add(one);
             }
         }

@@ -4,6 +4,7 @@ import dev.plinth.cli.Console;
 import dev.plinth.cli.Flag;
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
+import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.mvcc.error.StoreCorruptedException;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.backup.archive.Archive;
@@ -17,6 +18,9 @@ import dev.plinth.server.backup.archive.Target;
 import dev.plinth.server.backup.restore.BackupReplay;
 import dev.plinth.server.backup.restore.HistoryChoice;
 import dev.plinth.server.backup.restore.RestoreGoal;
+import dev.plinth.server.state.apply.ClusterRow;
+import dev.plinth.server.state.cluster.HistoryId;
+import dev.plinth.server.state.cluster.HistoryId.Beginning;
 import dev.plinth.tools.backup.BackupKeyspaces;
 import dev.plinth.tools.backup.ProgressLines;
 import dev.plinth.tools.text.TimeText;
@@ -24,6 +28,8 @@ import dev.plinth.tools.text.WorkProgress;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.List;
@@ -197,6 +203,7 @@ final class BackupSource implements BackupReplay.Observer {
         HistoryChoice.Candidate chosen = histories().choose(historyName, wanted, this::warn);
         replayed = chosen;
         Moment reached = new BackupReplay(archive, chosen.history(), wanted, receiver, this).run();
+        nameParent(chosen, reached, receiver);
         endProgress();
         if (goalMayBeAfterEnd && chosen.last().millis() < wanted.millis()) {
             warn(
@@ -246,6 +253,26 @@ final class BackupSource implements BackupReplay.Observer {
                 /* backupSourceFlags= */ redactedUrl()
                         + (keyFile.isEmpty() ? "" : " --key-file " + keyFile)
                         + " [--to-revision REVISION] [--history HISTORY]");
+    }
+
+    /**
+     * Records in the restored state which history it came from, so that a cluster with that state
+     * takes the history's place. The replayed row may be missing or outdated.
+     */
+    private static void nameParent(
+            HistoryChoice.Candidate parent, Moment reached, BackupReplay.Receiver receiver)
+            throws IOException {
+        ClusterRow row =
+                HistoryId.undrawn(
+                                Beginning.RESTORED,
+                                parent.history().ownerId(),
+                                /* index= */ 0,
+                                reached.revision())
+                        .row();
+        receiver.row(
+                SchemaBucket.CLUSTER,
+                MemorySegment.ofArray(row.name().getBytes(StandardCharsets.UTF_8)),
+                MemorySegment.ofArray(row.value().getBytes(StandardCharsets.UTF_8)));
     }
 
     /**

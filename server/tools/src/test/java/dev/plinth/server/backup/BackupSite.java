@@ -18,6 +18,7 @@ import dev.plinth.server.backup.archive.BackupHistory;
 import dev.plinth.server.backup.archive.KeyFile;
 import dev.plinth.server.backup.archive.Libraries;
 import dev.plinth.server.backup.archive.Moment;
+import dev.plinth.server.backup.archive.SegmentLabel;
 import dev.plinth.server.backup.restore.BackupReplay;
 import dev.plinth.server.backup.restore.ContentCheck;
 import dev.plinth.server.backup.restore.HistoryChoice;
@@ -28,6 +29,9 @@ import dev.plinth.server.backup.restore.RestoreGoal;
 import dev.plinth.server.observability.ExpositionFormat;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.ApplyLoop;
+import dev.plinth.server.state.cluster.HistoryId;
+import dev.plinth.server.state.cluster.HistoryId.Beginning;
+import dev.plinth.server.state.origin.Origin;
 import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.server.testing.MemoryTarget;
 import dev.plinth.tools.backup.DatabaseBuilder;
@@ -45,6 +49,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
@@ -134,6 +139,27 @@ final class BackupSite implements Clock, BackupReplay.Observer, AutoCloseable {
         return HistorySummary.of(archive, history, ContentCheck.of(archive, history, this));
     }
 
+    /** Takes the owners out of all labels, as if release 0.5.0 had written them. */
+    void stripOwners() throws IOException {
+        Archive archive = archive();
+        for (String name : archive.segments()) {
+            SegmentLabel old = Objects.requireNonNull(archive.label(name));
+            archive.write(
+                    name,
+                    new SegmentLabel(
+                            old.history(),
+                            old.cluster(),
+                            old.number(),
+                            old.key(),
+                            old.parent(),
+                            old.start(),
+                            old.own(),
+                            old.seen(),
+                            null,
+                            null));
+        }
+    }
+
     Archive archive() {
         return new Archive(target, libraries, keys);
     }
@@ -150,6 +176,10 @@ final class BackupSite implements Clock, BackupReplay.Observer, AutoCloseable {
         final List<Member> suspects = new ArrayList<>();
 
         String id = "c1";
+        Origin origin = Origin.NONE;
+
+        /** For a keyspace, the history ID of its main store. */
+        String mainId = "main";
 
         /** Starts a member, which applies the log so far and announces itself. */
         Member start() {
@@ -183,10 +213,30 @@ final class BackupSite implements Clock, BackupReplay.Observer, AutoCloseable {
             return member;
         }
 
+        /** A cluster that begins with the keys of a history's newest state, as after a restore. */
+        Cluster restored(String history, String newId) throws IOException {
+            Candidate parent =
+                    new HistoryChoice(archive()).choose(history, RestoreGoal.NEWEST, _ -> {});
+            KeyCollector keys = new KeyCollector(new byte[0], true);
+            long revision = replay(parent.name(), RestoreGoal.NEWEST, keys).revision();
+            Cluster other = new Cluster();
+            other.id = newId;
+            keys.pairs()
+                    .forEach(pair ->
+                            other.put(
+                                    pair.getKey().toStringUtf8(), pair.getValue().toStringUtf8()));
+            other.store(
+                    HistoryId.undrawn(Beginning.RESTORED, parent.history().ownerId(), 0, revision));
+            return other;
+        }
+
         /** Another cluster with the same log so far. */
         Cluster fork() {
             Cluster other = new Cluster();
             other.entries.addAll(entries);
+            other.id = id;
+            other.origin = origin;
+            other.mainId = mainId;
             return other;
         }
 
@@ -195,6 +245,10 @@ final class BackupSite implements Clock, BackupReplay.Observer, AutoCloseable {
             Entry entry = new Entry(random.nextLong(), effect);
             entries.add(entry);
             members.forEach(member -> member.apply(entry));
+        }
+
+        void store(HistoryId historyId) {
+            commit(member -> historyId.row().writeTo(member.backend));
         }
 
         void put(String key, String value) {
@@ -251,7 +305,10 @@ final class BackupSite implements Clock, BackupReplay.Observer, AutoCloseable {
                                     random,
                                     registry,
                                     log.log()),
-                            pool == null ? null : new Backup.Shared(archive(), copies));
+                            pool == null
+                                    ? null
+                                    : new Backup.Shared(
+                                            this, () -> cluster.mainId, archive(), copies));
             all.add(this);
         }
 
@@ -334,6 +391,22 @@ final class BackupSite implements Clock, BackupReplay.Observer, AutoCloseable {
         @Override
         public String clusterId() {
             return cluster.id;
+        }
+
+        @Override
+        public Origin origin() {
+            return cluster.origin;
+        }
+
+        @Override
+        public @Nullable HistoryId historyId() {
+            return HistoryId.read(backend);
+        }
+
+        @Override
+        public CompletableFuture<Void> proposeHistoryId(HistoryId id, long term) {
+            cluster.store(id);
+            return CompletableFuture.completedFuture(null);
         }
 
         @Override

@@ -319,10 +319,12 @@ class ContinuousBackupTest {
         site.target.objects.put("notes/read-me", bytes("not ours"));
         for (int day = 0; day < 4; day++) {
             site.millis += 24 * HOUR;
-            cluster = site.new Cluster();
+            cluster.members.clear();
+            // This does not fit into the journal, so the next leader begins a history.
+            cluster.put("large", "x".repeat(5000));
             Member leader = cluster.startLeader();
             cluster.put("key", "day" + day);
-            leader.work();
+            leader.workFor(BackupSite.MINUTE);
         }
         List<String> histories = site.histories();
         assertThat(histories).hasSize(2);

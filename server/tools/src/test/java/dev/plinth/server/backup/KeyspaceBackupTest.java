@@ -55,6 +55,11 @@ class KeyspaceBackupTest {
         KeyspaceBackup driver;
 
         Group(String id) {
+            this(id, "main");
+        }
+
+        Group(String id, String mainId) {
+            cluster.mainId = mainId;
             cluster.id = id;
             member = cluster.start();
             driver = lead(member);
@@ -432,6 +437,67 @@ class KeyspaceBackupTest {
         assertThat(site.copies.availablePermits()).isEqualTo(places);
         assertThat(site.restore("", RestoreGoal.NEWEST)).isEqualTo(shop.member.state());
         assertThat(site.warnings).isEmpty();
+    }
+
+    @Test
+    void copyThatTheTargetRefusesLeavesItsPlaceToOthers() throws IOException {
+        int places = site.copies.availablePermits();
+        Group shop = new Group("a");
+        var _ = shop.member.backup.requestBackupNow(/* withCopy= */ true);
+        site.target.refuses = () -> true;
+        pass(MINUTE);
+
+        assertThat(site.copies.availablePermits()).isEqualTo(places);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"main", "trial"})
+    void earlierGroupExpiresOnlyIfTheSameClusterHasWrittenIt(String mainId) throws IOException {
+        Group first = new Group("10000000a");
+        first.put("first");
+        var _ = first.driver.stop();
+        List<String> earlier = site.target.names("");
+        Group second = new Group(Long.toHexString(Lineage.next(0x10000000aL, "content")), mainId);
+        for (int week = 0; week < 6; week++) {
+            site.millis += 7 * 24 * HOUR;
+            second.put("second");
+        }
+
+        boolean isTrial = mainId.equals("trial");
+        assertThat(get(second.cluster.id, RestoreGoal.NEWEST)).isEqualTo("second");
+        assertThat(site.target.objects.keySet().containsAll(earlier)).isEqualTo(isTrial);
+        assertThat(second.member.backup.status().others()).hasSize(isTrial ? 1 : 0);
+    }
+
+    @Test
+    void trialDoesNotReplaceAKeyspaceThatGoesOn() {
+        Group original = new Group("10000000a");
+        new Group(Long.toHexString(Lineage.next(0x10000000aL, "content")), "trial").put("trial");
+        original.put("original");
+
+        assertThatThrownBy(() -> get(original.cluster.id, RestoreGoal.NEWEST))
+                .hasMessageContaining("--history");
+    }
+
+    @Test
+    void keyspaceOfAClonedMainStoreLeavesItsEarlierSegmentsAlone() throws IOException {
+        Group shop = new Group("a");
+        shop.put("before");
+        List<String> earlier = site.target.names("");
+        shop.cluster.mainId = "clone";
+        for (int week = 0; week < 6; week++) {
+            site.millis += 7 * 24 * HOUR;
+            shop.driver.leaderChanged();
+            pass(SECOND);
+            shop.put("after");
+        }
+
+        assertThat(site.target.objects.keySet()).containsAll(earlier);
+        assertThat(get("a", RestoreGoal.NEWEST)).isEqualTo("after");
+        HistoryChoice choice = new HistoryChoice(site.archive());
+        choice.preferMainStore("main");
+        assertThat(choice.choose("", RestoreGoal.NEWEST, site::warn).last().revision())
+                .isEqualTo(2);
     }
 
     @Test

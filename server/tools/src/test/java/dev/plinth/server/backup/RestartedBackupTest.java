@@ -138,6 +138,7 @@ class RestartedBackupTest {
         copySome(member, 6);
         member = cluster.restart(member);
         member.work();
+        member.workFor(BackupSite.MINUTE);
         assertThat(site.target.names("/copies/")).singleElement().asString().endsWith("_resumed");
         assertThat(site.target.names("/parts/")).hasSizeLessThan(13);
         assertThat(site.target.names("/drafts/")).isEmpty();

@@ -16,6 +16,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** A restore gives what was asked for, or fails and says what there is. */
 class RestoreChoiceTest {
@@ -156,38 +158,61 @@ class RestoreChoiceTest {
     }
 
     @Test
-    void clusterThatHasStartedEmptyIsRestoredWithAWarning() throws IOException {
-        production.members.clear();
-        site.new Cluster().startLeader();
-
-        assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEmpty();
-        assertThat(site.warnings)
-                .singleElement()
-                .asString()
-                .contains("has started empty", "--history", site.histories().getFirst());
-    }
-
-    @Test
     void restoredClusterIsTheNewestWhateverItsClockSays() throws IOException {
         site.jumpMillis = -24 * HOUR;
-        startOther("c1", "restored");
+        Cluster restored = production.restored("", "d2");
+        restored.put("key", "restored");
+        restored.startLeader();
         assertThat(site.get("", RestoreGoal.NEWEST, "key")).isEqualTo("restored");
         assertThat(site.warnings).isEmpty();
     }
 
     @Test
     void timeThatAClockHasShownTwiceIsRefused() throws IOException {
-        long early = site.millis - 5 * MINUTE;
-        site.jumpMillis = HOUR;
-        production.put("key", "ahead");
-        leader.work();
-        site.jumpMillis = 0;
-        production.put("key", "right again");
-        leader.workFor(5 * MINUTE);
-        assertThatThrownBy(() -> site.get("", time(site.millis - MINUTE), "key"))
+        long early = site.millis - 8 * MINUTE;
+        long twice = site.millis - 2 * MINUTE;
+        site.jumpMillis = -5 * MINUTE;
+        production.put("key", "set back");
+        leader.workFor(10 * MINUTE);
+        assertThatThrownBy(() -> site.get("", time(twice), "key"))
                 .hasMessageContainingAll("the clock went back", "--to-revision");
         assertThat(site.get("", time(early), "key")).isEqualTo("production");
-        assertThat(site.get("", revision(4), "key")).isEqualTo("right again");
+        assertThat(site.get("", revision(3), "key")).isEqualTo("set back");
+    }
+
+    /** With an upload in between, the names of the deltas show the wrong time. */
+    @ParameterizedTest
+    @CsvSource({"24, true", "24, false", "-24, true", "-24, false"})
+    void timesThatAWrongClockHasJumpedOverCanBeRestored(int hours, boolean uploadsMeanwhile)
+            throws IOException {
+        long before = site.millis - 5 * MINUTE;
+        site.jumpMillis = hours * HOUR;
+        production.put("key", "wrong clock");
+        if (uploadsMeanwhile) {
+            leader.workFor(MINUTE);
+        }
+        site.jumpMillis = 0;
+        production.put("key", "wanted");
+        long after = site.millis + 5;
+        production.put("key", "too new");
+        leader.workFor(5 * MINUTE);
+
+        assertThat(site.get("", time(before), "key")).isEqualTo("production");
+        assertThat(site.get("", time(after), "key")).isEqualTo("wanted");
+        assertThat(site.get("", time(site.millis - 2 * MINUTE), "key")).isEqualTo("too new");
+    }
+
+    @Test
+    void historyThatBeganWithAClockAheadHasTheTimesAfterTheCorrection() throws IOException {
+        site.target.objects.clear();
+        Cluster cluster = site.new Cluster();
+        site.jumpMillis = 24 * HOUR;
+        Member first = cluster.startLeader();
+        site.jumpMillis = 0;
+        cluster.put("key", "wanted");
+        first.workFor(3 * MINUTE);
+
+        assertThat(site.get("", time(site.millis - MINUTE), "key")).isEqualTo("wanted");
     }
 
     @Test

@@ -311,6 +311,21 @@ public final class Archive {
         }
     }
 
+    /**
+     * Deletes all objects of a segment. The copies go first, so that none looks complete without
+     * its parts, and the label goes last.
+     */
+    public void deleteSegment(String segment) throws IOException {
+        for (String folder :
+                List.of(Copy.FOLDER, CopyDraft.FOLDER, Copy.PARTS_FOLDER, Delta.FOLDER)) {
+            Target.Items items = target.items(segment + folder, /* after= */ "");
+            for (Target.Item item = items.next(); item != null; item = items.next()) {
+                target.delete(segment + folder + "/" + item.name());
+            }
+        }
+        target.delete(SegmentLabel.objectName(segment));
+    }
+
     public void delete(String name) throws IOException {
         target.delete(name);
     }

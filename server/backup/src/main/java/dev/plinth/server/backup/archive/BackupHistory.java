@@ -1,9 +1,11 @@
 package dev.plinth.server.backup.archive;
 
+import dev.plinth.server.state.cluster.HistoryId;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -104,6 +106,57 @@ public final class BackupHistory {
     public String name() {
         SegmentLabel label = lastSegment.label();
         return label == null ? lastSegment.name() : label.history();
+    }
+
+    /** The newest label that names its owner; null if only releases up to 0.5.0 have written. */
+    public @Nullable SegmentLabel ownedLabel() throws IOException {
+        List<Stretch> found = listWithLastStretch();
+        while (found.getFirst().segment().ownerId().isEmpty()) {
+            if (!prependParent(found)) {
+                return null;
+            }
+        }
+        return found.getFirst().segment().label();
+    }
+
+    /** The cluster that has written the history; null if no label says so. */
+    public @Nullable HistoryId owner() throws IOException {
+        SegmentLabel label = ownedLabel();
+        return label == null ? null : label.owner();
+    }
+
+    /** The ID of the {@link #owner}. A history without an owner has its name in that place. */
+    public String ownerId() throws IOException {
+        HistoryId owner = owner();
+        return owner == null ? name() : owner.id();
+    }
+
+    /** For a keyspace, the history ID of its main store; empty if no label names one. */
+    public String mainId() throws IOException {
+        SegmentLabel label = ownedLabel();
+        return label == null ? "" : label.mainId();
+    }
+
+    /** The ID of the cluster; empty if release 0.3 has written the history. */
+    public String cluster() {
+        SegmentLabel label = lastSegment.label();
+        return label == null ? "" : label.cluster();
+    }
+
+    /** The first moment that the history has, even if it cannot be restored. */
+    public Moment start() throws IOException {
+        for (Stretch stretch : stretches()) {
+            Moment first = stretch.segment().first();
+            if (first != null) {
+                return first;
+            }
+        }
+        return end();
+    }
+
+    /** The last moment. Only for a history that is not empty. */
+    public Moment end() throws IOException {
+        return Objects.requireNonNull(lastSegment.end());
     }
 
     /** All stretches, oldest first. */

@@ -52,8 +52,8 @@ final class FolderQuota {
                             + (bytes >> 20)
                             + " MiB of the member's own file system, and the remaining "
                             + (roomBytes >> 20)
-                            + " MiB are kept for the other stores. Free some space there, or"
-                            + " give the backup a volume of its own");
+                            + " MiB are kept for the other stores. Free some space there, lower"
+                            + " --backup-retention or --backup-retention-count, or give the backup a volume of its own");
         }
         bytes += length;
     }

@@ -54,6 +54,12 @@ public final class Ids {
         }
     }
 
+    /** Whether an ID was made before another. Only whole seconds are compared. */
+    public static boolean isOlder(String id, String other) {
+        return other.length() >= TIME_CHARS
+                && id.substring(0, TIME_CHARS).compareTo(other.substring(0, TIME_CHARS)) < 0;
+    }
+
     /** Whether an ID was made before the time {@code millis}. Only whole seconds are compared. */
     public static boolean isOlder(String id, long millis) {
         return id.substring(0, TIME_CHARS).compareTo(TIME.format(Instant.ofEpochMilli(millis))) < 0;

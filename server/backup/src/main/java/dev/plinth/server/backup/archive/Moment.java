@@ -30,6 +30,13 @@ public record Moment(long index, int checksum, long revision, long millis) {
         return index == other.index && checksum == other.checksum && revision == other.revision;
     }
 
+    /** Whether index, revision and time all allow that {@code later} follows in the same log. */
+    public boolean mayPrecede(Moment later) {
+        return index < later.index
+                && revision <= later.revision
+                && millis < later.millis + SKEW_MILLIS;
+    }
+
     /** The time, in the form that {@code --to-time} takes. */
     public String time() {
         return TIME.format(Instant.ofEpochMilli(millis));

@@ -1,5 +1,6 @@
 package dev.plinth.server.backup.archive;
 
+import dev.plinth.server.state.cluster.HistoryId;
 import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;
@@ -40,6 +41,12 @@ public final class Segment {
     /** Null if release 0.3 has written the segment, or if the label is lost or damaged. */
     public @Nullable SegmentLabel label() {
         return label;
+    }
+
+    /** The history ID of the cluster that has written the segment; empty if it names none. */
+    public String ownerId() {
+        HistoryId owner = label == null ? null : label.owner();
+        return owner == null ? "" : owner.id();
     }
 
     /** What is wrong with the label; null if it is intact or absent. */

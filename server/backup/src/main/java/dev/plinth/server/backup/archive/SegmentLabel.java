@@ -1,5 +1,6 @@
 package dev.plinth.server.backup.archive;
 
+import dev.plinth.server.state.cluster.HistoryId;
 import java.util.Collections;
 import java.util.Map;
 import java.util.Objects;
@@ -22,8 +23,12 @@ import org.jspecify.annotations.Nullable;
  * @param start the moment after which this segment's changes begin
  * @param own an entry that the label's writer has proposed just before it wrote the label. No other
  *     cluster has that entry
- * @param seen the newest other segments by name, each with the index at which it ended when this
- *     label was written. A segment that has grown since belongs to another cluster that still runs
+ * @param seen the newest earlier segments of this cluster by name, each with the index at which it
+ *     ended when this label was written. If one has grown since, a clone still runs. A label
+ *     without an owner names all segments with the same cluster ID
+ * @param owner which cluster has written the segment; null if a release up to 0.5.0 has
+ * @param main in a keyspace's backup, the history ID of the main store; empty if that had none yet.
+ *     Null in the main store's backup, and without an owner
  */
 public record SegmentLabel(
         String history,
@@ -33,7 +38,9 @@ public record SegmentLabel(
         @Nullable String parent,
         Moment start,
         Moment own,
-        Map<String, Long> seen) {
+        Map<String, Long> seen,
+        @Nullable HistoryId owner,
+        @Nullable String main) {
     /** Checks the fields, because they may come from a file. */
     public SegmentLabel {
         Ids.requireSegment(history);
@@ -47,6 +54,11 @@ public record SegmentLabel(
         Objects.requireNonNull(own);
         // Map.copyOf rejects nulls, and the TreeMap fixes the order in the JSON.
         seen = Collections.unmodifiableMap(new TreeMap<>(Map.copyOf(seen)));
+    }
+
+    /** The main store's history ID, in a keyspace's backup; empty if the label names none. */
+    public String mainId() {
+        return Objects.requireNonNullElse(main, "");
     }
 
     public static String objectName(String segment) {

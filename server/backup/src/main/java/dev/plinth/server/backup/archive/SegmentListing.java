@@ -1,6 +1,7 @@
 package dev.plinth.server.backup.archive;
 
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -15,11 +16,26 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SegmentListing {
     private final Archive archive;
+    private final boolean skipsForbidden;
     private final Map<String, Segment> known = new HashMap<>();
     private @Nullable List<Segment> all;
 
     public SegmentListing(Archive archive) {
+        this(archive, /* skipsForbidden= */ false);
+    }
+
+    private SegmentListing(Archive archive, boolean skipsForbidden) {
         this.archive = archive;
+        this.skipsForbidden = skipsForbidden;
+    }
+
+    /**
+     * Returns a listing without the segments that this process may not read, such as those of a
+     * cluster that another Unix user runs. They must not stop a member's own backup. A restore must
+     * not use this, because such a segment may have the newest state.
+     */
+    public static SegmentListing ofReadable(Archive archive) {
+        return new SegmentListing(archive, /* skipsForbidden= */ true);
     }
 
     /**
@@ -39,7 +55,13 @@ public final class SegmentListing {
         if (all == null) {
             List<Segment> found = new ArrayList<>();
             for (String name : archive.segments()) {
-                found.add(segment(name));
+                try {
+                    found.add(segment(name));
+                } catch (AccessDeniedException e) {
+                    if (!skipsForbidden) {
+                        throw e;
+                    }
+                }
             }
             found.sort(Segment.OLDEST_FIRST);
             all = found;
@@ -123,11 +145,7 @@ public final class SegmentListing {
     private static boolean endsBeforeNewHistory(Segment earlier, SegmentLabel later)
             throws IOException {
         Moment end = earlier.end();
-        return end != null
-                && later.parent() == null
-                && end.index() < later.start().index()
-                && end.revision() <= later.start().revision()
-                && end.millis() < later.start().millis() + Moment.SKEW_MILLIS;
+        return end != null && later.parent() == null && end.mayPrecede(later.start());
     }
 
     /**

@@ -52,6 +52,12 @@ public final class BackupReplay {
     private final Receiver receiver;
     private final Observer observer;
 
+    /** Where the history passes the goal's time; null if the goal has none. */
+    private TimeSearch.@Nullable Crossing crossing;
+
+    /** The entries that were replayed. They can show a set-back that the deltas' names hide. */
+    private TimeSearch replayed;
+
     // The state of the current attempt, which begins with one copy.
     private long objectsRead;
     private long objectsTotal;
@@ -73,6 +79,7 @@ public final class BackupReplay {
         this.goal = goal;
         this.receiver = receiver;
         this.observer = observer;
+        this.replayed = new TimeSearch(goal);
     }
 
     /**
@@ -84,14 +91,15 @@ public final class BackupReplay {
     public Moment run() throws IOException {
         List<Copy> copies = history.copies();
         if (goal.millis() != RestoreGoal.ANY && !copies.isEmpty()) {
-            requireUnambiguousTime(copies.getFirst().start());
+            crossing = findTime(copies.getFirst().start());
         }
         long endIndex = history.lastSegment().endIndex();
         for (Copy copy : copies.reversed()) {
-            Moment reached = goal.includes(copy.end()) ? replay(copy) : null;
+            Moment reached = includes(copy.end()) ? replay(copy) : null;
             if (reached == null) {
                 continue;
             }
+            var _ = replayed.result();
             if (beyondGoal != null || goal.isExactlyAt(reached) || reached.index() >= endIndex) {
                 warnOfLateTimes(reached);
                 return reached;
@@ -125,6 +133,7 @@ public final class BackupReplay {
         objectsTotal = (long) copy.partNames().size() + deltas.size();
         beyondGoal = null;
         deltaError = null;
+        replayed = new TimeSearch(goal);
         receiver.reset();
         try {
             readParts(copy);
@@ -158,7 +167,7 @@ public final class BackupReplay {
         boolean wasNeeded = true;
         for (ClippedDelta clipped = deltas.next(); clipped != null; clipped = deltas.next()) {
             Moment after = clipped.delta().after();
-            boolean isNeeded = after.index() <= copyEnd.index() || goal.includes(after);
+            boolean isNeeded = after.index() <= copyEnd.index() || includes(after);
             // Take one more delta than seems needed. Members give the same entry different times,
             // so that delta may only seem to begin after the goal.
             if (isNeeded || wasNeeded) {
@@ -236,9 +245,14 @@ public final class BackupReplay {
             if (moment.index() <= at.index() || moment.index() > clipped.last().index()) {
                 continue;
             }
+            if (crossing != null) {
+                replayed.add(at);
+                replayed.add(moment);
+            }
             if (beyondGoal != null) {
-                requireClockNotSetBack(beyondGoal, moment);
-            } else if (moment.index() > copyEnd.index() && !goal.includes(moment)) {
+                continue;
+            }
+            if (moment.index() > copyEnd.index() && !includes(moment)) {
                 beyondGoal = moment;
             } else {
                 RecordFormat.forEachRow(name, entry.rows(), receiver);
@@ -248,30 +262,45 @@ public final class BackupReplay {
         return at;
     }
 
-    /** Fails if the time of the goal occurs twice in the history, because a clock was set back. */
-    private void requireUnambiguousTime(Moment first) throws IOException {
-        Moment beyond = goal.includes(first) ? null : first;
-        BackupHistory.ClippedDeltas deltas = history.deltasAfter(first.index());
-        for (ClippedDelta clipped = deltas.next(); clipped != null; clipped = deltas.next()) {
-            if (beyond != null) {
-                requireClockNotSetBack(beyond, clipped.last());
-            } else if (!goal.includes(clipped.last())) {
-                beyond = clipped.last();
-            }
+    /** Whether a moment is at or before the goal, even if a wrong clock has given it its time. */
+    private boolean includes(Moment moment) {
+        if (crossing == null) {
+            return goal.includes(moment);
         }
+        Moment before = crossing.before();
+        return (before != null && moment.index() <= before.index())
+                || (moment.index() < crossing.after().index() && goal.includes(moment));
     }
 
-    /**
-     * Fails if {@code later} has a time before the goal, although the earlier entry {@code beyond}
-     * was already past the goal.
-     */
-    private void requireClockNotSetBack(Moment beyond, Moment later) throws IOException {
-        if (goal.millis() != RestoreGoal.ANY
-                && later.index() > beyond.index()
-                && later.millis() < goal.millis() - RestoreGoal.SKEW_MILLIS) {
-            throw new IOException(
-                    "%s is ambiguous, because the clock went back: %s was followed by %s. Use --to-revision"
-                            .formatted(goal, beyond, later));
+    /** Finds the goal's time in the history. Fails if it occurs twice, because of a set-back. */
+    private TimeSearch.Crossing findTime(Moment first) throws IOException {
+        TimeSearch search = new TimeSearch(goal);
+        search.add(first);
+        BackupHistory.ClippedDeltas deltas = history.deltasAfter(first.index());
+        for (ClippedDelta clipped = deltas.next(); clipped != null; clipped = deltas.next()) {
+            if (search.needsEntries(clipped.delta().after(), clipped.last())) {
+                addEntries(search, clipped);
+            }
+            search.add(clipped.last());
+        }
+        TimeSearch.Crossing found = search.result();
+        String jump = search.describeJump();
+        if (jump != null) {
+            observer.warn(jump);
+        }
+        return found;
+    }
+
+    private void addEntries(TimeSearch search, ClippedDelta clipped) throws IOException {
+        String name = clipped.delta().name();
+        try {
+            for (RecordFormat.Entry entry : RecordFormat.entries(name, archive.read(name))) {
+                if (entry.moment().index() < clipped.last().index()) {
+                    search.add(entry.moment());
+                }
+            }
+        } catch (BadObjectException | WrongKeyException _) {
+            // The replay reports this if it needs the delta.
         }
     }
 

@@ -5,12 +5,15 @@ import dev.plinth.server.backup.archive.BackupHistory;
 import dev.plinth.server.backup.archive.Copy;
 import dev.plinth.server.backup.archive.Lineage;
 import dev.plinth.server.backup.archive.Moment;
-import dev.plinth.server.backup.archive.Segment;
 import dev.plinth.server.backup.archive.SegmentLabel;
 import dev.plinth.server.backup.archive.SegmentListing;
+import dev.plinth.server.backup.ownership.Succession;
+import dev.plinth.server.state.cluster.HistoryId;
+import dev.plinth.server.state.cluster.HistoryId.Beginning;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -28,17 +31,36 @@ public final class HistoryChoice {
      *
      * @param name the name for {@code --history}, which is unique in the target
      * @param first the first moment that can be restored; null if there is no complete copy
+     * @param earliestMillis the lowest time that can be restored. It is lower than that of {@code
+     *     first} if the clock was ahead then
      */
     public record Candidate(
-            String name, BackupHistory history, @Nullable Moment first, Moment last) {
+            String name,
+            BackupHistory history,
+            @Nullable Moment first,
+            Moment last,
+            long earliestMillis) {
         /** The ID of the cluster; empty if release 0.3 has written the history. */
         public String cluster() {
-            SegmentLabel label = history.lastSegment().label();
-            return label == null ? "" : label.cluster();
+            return history.cluster();
+        }
+
+        /** Says how the history's cluster began, such as "founded"; empty if that is unknown. */
+        public String beginning() throws IOException {
+            HistoryId owner = history.owner();
+            if (owner == null) {
+                return "";
+            }
+            String how = owner.beginning().name().toLowerCase(Locale.ROOT);
+            return owner.beginning() == Beginning.UPGRADED || owner.revision() == 0
+                    ? how
+                    : how + " at revision " + owner.revision();
         }
 
         private boolean beginsBefore(RestoreGoal goal) {
-            return first != null && goal.includes(first);
+            return first != null
+                    && first.revision() <= goal.revision()
+                    && earliestMillis <= goal.millis();
         }
 
         /** Whether the goal lies between the first and the last moment. */
@@ -59,6 +81,7 @@ public final class HistoryChoice {
     }
 
     private final SegmentListing listing;
+    private final Succession succession;
     private final List<Candidate> allCandidates = new ArrayList<>();
 
     /** The histories in a keyspace's folder that have no label. A label names the cluster. */
@@ -73,7 +96,12 @@ public final class HistoryChoice {
      * @throws IOException if it has no history
      */
     public HistoryChoice(Archive archive) throws IOException {
-        listing = new SegmentListing(archive);
+        this(new SegmentListing(archive));
+    }
+
+    HistoryChoice(SegmentListing listing) throws IOException {
+        this.listing = listing;
+        this.succession = new Succession(listing);
         List<BackupHistory> histories = listing.histories();
         if (histories.isEmpty()) {
             throw new IOException("there is no backup at this URL");
@@ -88,7 +116,11 @@ public final class HistoryChoice {
                             isNameShared ? history.lastSegment().name() : history.name(),
                             history,
                             copies.isEmpty() ? null : copies.getFirst().end(),
-                            Objects.requireNonNull(history.lastSegment().end())));
+                            history.end(),
+                            copies.stream()
+                                    .mapToLong(copy -> copy.end().millis())
+                                    .min()
+                                    .orElse(0)));
         }
     }
 
@@ -138,6 +170,48 @@ public final class HistoryChoice {
                             + formatAsLines(allCandidates));
         }
         allCandidates.removeIf(each -> !each.cluster().equals(cluster));
+    }
+
+    /**
+     * Leaves only the histories of a keyspace that the cluster with this history ID has written, if
+     * there are any. A clone or a forced copy of that cluster has keyspaces with the same cluster
+     * IDs.
+     */
+    public void preferMainStore(String mainId) throws IOException {
+        List<Candidate> ofOthers = new ArrayList<>();
+        boolean hasOwn = false;
+        for (Candidate each : allCandidates) {
+            String main = each.history().mainId();
+            hasOwn |= main.equals(mainId);
+            if (!main.isEmpty() && !main.equals(mainId)) {
+                ofOthers.add(each);
+            }
+        }
+        if (hasOwn) {
+            allCandidates.removeAll(ofOthers);
+        }
+    }
+
+    /**
+     * The histories that continue one after a gap, or stem from it by restores and forced starts,
+     * oldest first.
+     */
+    public List<Candidate> descendantsOf(Candidate ancestor) throws IOException {
+        List<Candidate> found = new ArrayList<>(List.of(ancestor));
+        for (int i = 0; i < found.size(); i++) {
+            BackupHistory earlier = found.get(i).history();
+            for (Candidate other : allCandidates) {
+                HistoryId owner = other.history().owner();
+                if (!found.contains(other)
+                        && (replaces(other, found.get(i))
+                                || (owner != null && Succession.isParent(earlier, owner)))) {
+                    found.add(other);
+                }
+            }
+        }
+        return allCandidates.stream()
+                .filter(each -> found.contains(each) && !each.equals(ancestor))
+                .toList();
     }
 
     /**
@@ -238,6 +312,30 @@ public final class HistoryChoice {
                             + " Choose an older one with --history:"
                             + formatAsLines(candidates));
         }
+        warnOfLostWrites(newest, candidates, warnings);
+        return newest;
+    }
+
+    /** Warns if a history that the newest one has replaced has writes that it lacks. */
+    private void warnOfLostWrites(
+            Candidate newest, List<Candidate> candidates, Consumer<String> warnings)
+            throws IOException {
+        HistoryId owner = newest.history().owner();
+        for (Candidate other : candidates.reversed()) {
+            String loss = owner == null ? null : Succession.describeLoss(owner, other.history());
+            if (owner != null && loss != null) {
+                warnings.accept(
+                        "the newest history is that of a %s cluster, which %s of history %s. To take that one, use --history:%s"
+                                .formatted(
+                                        owner.beginning() == Beginning.FORCED
+                                                ? "forced"
+                                                : "restored",
+                                        loss,
+                                        other.name(),
+                                        formatAsLines(List.of(other, newest))));
+                return;
+            }
+        }
         if (candidates.stream()
                 .anyMatch(each -> each.last().revision() > newest.last().revision())) {
             warnings.accept(
@@ -245,7 +343,6 @@ public final class HistoryChoice {
                             + " restored or has started empty. To take another one, use --history:"
                             + formatAsLines(candidates));
         }
-        return newest;
     }
 
     /**
@@ -284,31 +381,16 @@ public final class HistoryChoice {
      * this one.
      */
     private boolean isReplaced(Candidate candidate) throws IOException {
-        Segment last = candidate.history().lastSegment();
-        for (Segment other : listing.segments()) {
-            if (listing.isSuccessor(other, last)) {
-                return true;
-            }
-        }
         for (Candidate other : allCandidates) {
-            // A restore changes the cluster ID, but Lineage still recognizes it. A restored
-            // keyspace always replaces the earlier one, because only one of them can be active.
-            if (!other.cluster().equals(candidate.cluster())
-                    && Lineage.isSame(other.cluster(), candidate.cluster())
-                    && other.history().lastSegment().number() > last.number()
-                    // But a main store may keep running beside a trial restore of it, so it must
-                    // have ended before the other began.
-                    && (isKeyspaceBackup
-                            || candidate.last().millis()
-                                    <= start(other).millis() + RestoreGoal.SKEW_MILLIS)) {
-                return true;
-            }
-            boolean isUnlabelled = other.cluster().isEmpty() || candidate.cluster().isEmpty();
-            if ((isUnlabelled && continuesLog(other, candidate)) || supersedes(other, candidate)) {
+            if (replaces(other, candidate)) {
                 return true;
             }
         }
         return false;
+    }
+
+    boolean replaces(Candidate later, Candidate earlier) throws IOException {
+        return succession.replaces(later.history(), earlier.history(), isKeyspaceBackup);
     }
 
     /**
@@ -316,22 +398,12 @@ public final class HistoryChoice {
      * if it continued the same log after a gap.
      */
     private static boolean continuesLog(Candidate later, Candidate earlier) throws IOException {
-        Moment start = start(later);
-        Moment end = earlier.last();
-        return start.index() > end.index()
-                && start.revision() >= end.revision()
-                && start.millis() + RestoreGoal.SKEW_MILLIS > end.millis();
+        return earlier.last().mayPrecede(start(later));
     }
 
     /** The first moment that a history has, even if it cannot be restored. */
     public static Moment start(Candidate candidate) throws IOException {
-        for (BackupHistory.Stretch stretch : candidate.history().stretches()) {
-            Moment first = stretch.segment().first();
-            if (first != null) {
-                return first;
-            }
-        }
-        return candidate.last();
+        return candidate.history().start();
     }
 
     /** Chooses the history for a goal with a revision or a time. */
@@ -514,15 +586,20 @@ public final class HistoryChoice {
                         + formatAsLines(candidates));
     }
 
-    private static IOException ambiguityError(RestoreGoal goal, List<Candidate> rivals) {
+    private static IOException ambiguityError(RestoreGoal goal, List<Candidate> rivals)
+            throws IOException {
+        StringBuilder lines = new StringBuilder();
+        for (Candidate each : rivals) {
+            String beginning = each.beginning();
+            lines.append("\n  ")
+                    .append(each)
+                    .append(beginning.isEmpty() ? "" : " (" + beginning + ")");
+        }
         return new IOException(
-                "several histories may have "
-                        + goal
-                        + "; choose one with --history:"
-                        + formatAsLines(rivals));
+                "several histories may have " + goal + "; choose one with --history:" + lines);
     }
 
-    private static String formatAsLines(List<Candidate> candidates) {
+    static String formatAsLines(List<Candidate> candidates) {
         return candidates.stream().map(each -> "\n  " + each).collect(Collectors.joining());
     }
 }

@@ -11,11 +11,13 @@ import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.apply.BackendQuota;
 import dev.plinth.server.state.apply.ExtensionChange;
 import dev.plinth.server.state.cluster.Membership;
+import dev.plinth.server.state.origin.Origin;
 import dev.plinth.server.state.storage.BackendSlot;
 import dev.plinth.server.state.storage.PageDamage;
 import dev.plinth.server.state.storage.WalEntryLog;
 import dev.plinth.walio.WriteAheadLog;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +30,7 @@ import org.jspecify.annotations.Nullable;
  * @param wal null if the log has no files
  * @param applier executes an entry. An extension may wrap it, with {@link Consensus#applyWith}
  * @param changeRegistry lets an extension register the code that applies its own kind of log entry
+ * @param origin says which log the member has
  * @param parts collects what must stop with the member, and stops it in the reverse order
  */
 public record OpenedMember(
@@ -42,7 +45,38 @@ public record OpenedMember(
         Consensus consensus,
         ApplyLoop.EntryApplier applier,
         Consumer<ExtensionChange> changeRegistry,
+        Supplier<Origin> origin,
         RunningParts parts) {
+
+    /** Creates a member that knows nothing about the origin of its log. */
+    public OpenedMember(
+            MemberContext context,
+            BackendSlot backend,
+            PageDamage pageDamage,
+            @Nullable WriteAheadLog wal,
+            KeyValueStore store,
+            AlarmStore alarms,
+            BackendQuota quota,
+            Membership membership,
+            Consensus consensus,
+            ApplyLoop.EntryApplier applier,
+            Consumer<ExtensionChange> changeRegistry,
+            RunningParts parts) {
+        this(
+                context,
+                backend,
+                pageDamage,
+                wal,
+                store,
+                alarms,
+                quota,
+                membership,
+                consensus,
+                applier,
+                changeRegistry,
+                () -> Origin.NONE,
+                parts);
+    }
 
     public static OpenedMember of(
             MemberContext context, OpenedStorage engine, MemberCore core, RunningParts parts) {
@@ -58,6 +92,7 @@ public record OpenedMember(
                 core.consensus(),
                 core.entryApplier(),
                 core.applier()::extendWith,
+                core.origin()::current,
                 parts);
     }
 }

@@ -34,6 +34,23 @@ public record Origin(long base, long branch) {
         return base != 0 && branch != 0;
     }
 
+    /** Whether the log is known to have begun with an empty store, under this release or later. */
+    public boolean isFounded() {
+        return base == FOUNDING.base;
+    }
+
+    /** Whether the log is known to have begun with a restored state. */
+    public boolean isRestored() {
+        return base != 0 && base != FOUNDING.base && base != OLDER_PROGRAM.base;
+    }
+
+    /**
+     * Whether an older program has begun the log, and a forced start has branched from it since.
+     */
+    public boolean isForcedAfterUpgrade() {
+        return base == OLDER_PROGRAM.base && differ(branch, OLDER_PROGRAM.branch);
+    }
+
     /** Whether the two origins are known to belong to different logs. */
     public boolean conflictsWith(Origin other) {
         return beganOtherwiseThan(other) || differ(branch, other.branch);

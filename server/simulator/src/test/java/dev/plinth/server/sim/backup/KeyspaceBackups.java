@@ -4,6 +4,7 @@ import static dev.plinth.server.sim.SimulationOptions.MILLI;
 import static dev.plinth.server.sim.SimulationOptions.SECOND;
 
 import dev.plinth.server.backup.BackupSchedule;
+import dev.plinth.server.backup.MemberLeadership;
 import dev.plinth.server.backup.SharedBackups;
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.Target;
@@ -63,6 +64,7 @@ public final class KeyspaceBackups implements SharedBackups.Threads {
         Target view = target.view(() -> graceNanos = graceNanos > 0 ? NOTICE_NANOS : 0);
         shared =
                 new SharedBackups(
+                        new MemberLeadership(machine.opened()),
                         new BackupConfig(
                                 "simulated",
                                 null,

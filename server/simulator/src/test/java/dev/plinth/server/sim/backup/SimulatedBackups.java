@@ -62,8 +62,7 @@ public final class SimulatedBackups {
             WholeMember member = slot.up();
             this.slot = slot;
             this.life = slot.life();
-            this.leadership =
-                    new MemberLeadership(member.member(), member.store(), member.opened().alarms());
+            this.leadership = new MemberLeadership(member.opened());
             Journal journal =
                     new Journal(
                             member::backend,
