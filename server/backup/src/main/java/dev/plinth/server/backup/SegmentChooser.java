@@ -128,7 +128,6 @@ final class SegmentChooser {
         long term = context.leadership().term();
         SegmentListing listing = SegmentListing.ofReadable(archive);
         List<Segment> all = listing.segments();
-        requireKeyIfEncrypted();
         failIfVolumeSeemsUnmounted(all);
         List<Segment> newest = new ArrayList<>();
         Map<String, Integer> labelledByOwner = new HashMap<>();
@@ -198,6 +197,8 @@ final class SegmentChooser {
                             leadership.proposeHistoryId(owner, listed.term()));
             return step(firstUniqueIndex);
         }
+        // Only the history ID tells this cluster's encrypted segments from those of another.
+        requireKeyIfEncrypted();
         SegmentLabel newestLabel = choice.newestLabel(owner);
         // A member may lack the main store's row, if it has run an older release.
         if ("".equals(mainId) && newestLabel != null) {

@@ -306,6 +306,9 @@ class OwnershipTest {
         assertThat(next.backup.status().problems()).isEmpty();
         assertThat(site.get(next.backup.status().history(), RestoreGoal.NEWEST, "key"))
                 .isEqualTo("later");
+
+        Member restored = original.restored(next.backup.status().history(), "c1").startLeader();
+        assertThat(restored.backup.status().problems()).isEmpty();
     }
 
     @Test

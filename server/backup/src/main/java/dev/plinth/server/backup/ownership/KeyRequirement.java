@@ -1,5 +1,6 @@
 package dev.plinth.server.backup.ownership;
 
+import dev.plinth.server.state.cluster.HistoryId.Beginning;
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.BackupHistory;
 import dev.plinth.server.backup.archive.Ids;
@@ -48,20 +49,25 @@ public final class KeyRequirement {
     private static @Nullable String findEncrypted(
             SegmentListing listing, String cluster, @Nullable HistoryId stored) throws IOException {
         Segment newestOwn = null;
+        boolean knowsSource = stored != null && stored.beginning() == Beginning.UPGRADED;
         for (Segment segment : listing.segments()) {
             if (stored != null && stored.isDrawn() && segment.ownerId().equals(stored.id())) {
                 newestOwn = segment;
             }
+            knowsSource |= stored != null && Succession.isParent(listing.history(segment), stored);
         }
         for (Segment segment : listing.segments().reversed()) {
             if (!Ids.isEncrypted(segment.name())) {
                 continue;
             }
             BackupHistory history = listing.history(segment);
+            // The cluster ID is only a guess, because the same flags give the same one.
+            boolean isLikelyOwn =
+                    Lineage.isSame(history.cluster(), cluster) && !(knowsSource && history.owner() != null);
             boolean counts =
                     newestOwn == null
                             ? segment.label() == null
-                                    || Lineage.isSame(history.cluster(), cluster)
+                                    || isLikelyOwn
                                     || (stored != null && Succession.isParent(history, stored))
                             : segment.ownerId().equals(newestOwn.ownerId())
                                     || mayFollow(segment, newestOwn, cluster);

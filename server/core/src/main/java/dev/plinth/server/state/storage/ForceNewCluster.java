@@ -68,7 +68,7 @@ public final class ForceNewCluster {
             if (history != null) {
                 // The removed members may go on with the old history. This entry comes first, so
                 // that no crash can leave the removals without it.
-                ClusterRow row = history.child(HistoryId.Beginning.FORCED).row();
+                ClusterRow row = history.child(HistoryId.Beginning.FORCED, commit + 1).row();
                 added.add(
                         Entry.of(
                                 opened.state().term(),
