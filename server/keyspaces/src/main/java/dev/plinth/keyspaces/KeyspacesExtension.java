@@ -6,8 +6,6 @@ import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
-import dev.plinth.server.boot.extension.StartPlan;
-import dev.plinth.server.boot.extension.StartingMember;
 import dev.plinth.server.lifecycle.StartException;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -17,21 +15,8 @@ import org.jspecify.annotations.Nullable;
  * its {@link MemberKeyspaces}.
  */
 final class KeyspacesExtension implements MemberExtension {
-    private final boolean forcesNewCluster;
     private volatile @Nullable MemberCatalog catalog;
     private volatile @Nullable MemberKeyspaces keyspaces;
-
-    KeyspacesExtension(boolean forcesNewCluster) {
-        this.forcesNewCluster = forcesNewCluster;
-    }
-
-    @Override
-    public @Nullable StartPlan plan(StartingMember member) throws StartException {
-        if (forcesNewCluster) {
-            ForcedStart.begin(member.disk(), member.dir());
-        }
-        return null;
-    }
 
     @Override
     public void opened(OpenedMember member) throws StartException {

@@ -18,6 +18,6 @@ public final class KeyspacesProvider implements ExtensionProvider {
     @Override
     public MemberExtension create(
             ServerConfig config, @Nullable Map<String, String> environment, Clock clock, Log log) {
-        return new KeyspacesExtension(config.cluster().forceNewCluster());
+        return new KeyspacesExtension();
     }
 }

@@ -33,6 +33,7 @@ import dev.plinth.server.replication.peer.http.PeerHttp;
 import dev.plinth.server.state.storage.DamageException;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
+import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.state.storage.OpenedLog;
 import dev.plinth.server.state.storage.StorageCheck;
 import dev.plinth.server.threads.ThreadScheduling;
@@ -41,6 +42,7 @@ import dev.plinth.walio.WritePath;
 import dev.plinth.walio.check.LinuxSystemView;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
+import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.List;
@@ -169,6 +171,9 @@ public final class Bootstrap {
                             clock,
                             metrics,
                             log);
+            if (memberContext.config().cluster().forceNewCluster()) {
+                markForcedStart(dir);
+            }
             OpenedMember member =
                     openAndStart(
                             memberContext,
@@ -185,6 +190,15 @@ public final class Bootstrap {
         } catch (StartException | RuntimeException | Error e) {
             parts.close();
             throw e;
+        }
+    }
+
+    /** Lets the next start finish the keyspaces' part, if this one ends after the main store's. */
+    private void markForcedStart(DataDir dir) throws StartException {
+        try {
+            MarkFile.ofForcedStart(disk, dir).set("--force-new-cluster");
+        } catch (IOException e) {
+            throw new StartException("cannot force a new cluster: " + e.getMessage(), e);
         }
     }
 

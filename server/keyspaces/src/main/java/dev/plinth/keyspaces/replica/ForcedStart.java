@@ -7,14 +7,12 @@ import dev.plinth.raft.EntryType;
 import dev.plinth.raft.RaftDecodeException;
 import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.lifecycle.StartException;
-import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.walio.LogEntry;
 import dev.plinth.walio.LogState;
 import dev.plinth.walio.Replay;
 import dev.plinth.walio.SnapshotMark;
 import dev.plinth.walio.SnapshotMarks;
-import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.util.List;
 
@@ -25,17 +23,6 @@ import java.util.List;
  */
 public final class ForcedStart {
     private ForcedStart() {}
-
-    /** Records that a start with the flag has begun. Call this before any file is opened. */
-    public static void begin(Disk disk, DataDir dir) throws StartException {
-        try {
-            if (disk.exists(ReplicaFolders.rootFolders(dir).getFirst()) && dir.hasDatabase()) {
-                MarkFile.ofForcedStart(disk, dir).set("the keyspaces have yet to follow");
-            }
-        } catch (IOException e) {
-            throw failure(e);
-        }
-    }
 
     /**
      * Marks the replicas if this start or an interrupted one has forced the main store. Call this
@@ -51,7 +38,8 @@ public final class ForcedStart {
                 begun.clear();
             }
         } catch (IOException | RaftDecodeException e) {
-            throw failure(e);
+            throw new StartException(
+                    "cannot force new clusters for the keyspaces: " + e.getMessage(), e);
         }
     }
 
@@ -75,10 +63,5 @@ public final class ForcedStart {
         }
         ConfChange change = ConfChange.decode(last.data());
         return change.type() == ConfChangeType.REMOVE_NODE && change.id() == 0;
-    }
-
-    private static StartException failure(Exception cause) {
-        return new StartException(
-                "cannot force new clusters for the keyspaces: " + cause.getMessage(), cause);
     }
 }

@@ -69,9 +69,7 @@ public final class MarkFile {
         return new MarkFile(disk, dir.member(), "new-keyspaces");
     }
 
-    /**
-     * The mark of a start with {@code --force-new-cluster} that its keyspaces have yet to follow.
-     */
+    /** The mark of a forced start that has begun, and that the keyspaces have yet to follow. */
     public static MarkFile ofForcedStart(Disk disk, DataDir dir) {
         return new MarkFile(disk, dir.member(), "forcing");
     }
