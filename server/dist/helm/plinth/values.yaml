@@ -108,7 +108,7 @@ backup:
   # the ConfigMap names a cluster, or the first pod has a member. See "With the Helm chart" in docs/operate/disaster.md.
   restore:
     enabled: false
-    # A time with a zone, such as 2026-12-24T18:00:00Z. The newest state if empty.
+    # A time with a zone, such as 2026-12-24T18:00:00Z. The newest state if empty. Clear it and extraArgs after the restore.
     toTime: ""
     # How far the revisions move ahead, so that clients read everything again.
     bumpRevision: 1000000000

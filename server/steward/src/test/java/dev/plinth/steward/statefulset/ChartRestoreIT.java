@@ -108,7 +108,7 @@ class ChartRestoreIT {
         Path record = Files.writeString(dir.resolve("cluster-record/cluster-id"), "c1");
         assertThat(runContainer(container, "db-plinth-0").succeeded().stdout())
                 .contains("names cluster c1");
-        assertThat(data).doesNotExist();
+        assertThat(data.resolve("member")).doesNotExist();
 
         Files.writeString(record, "");
         assertThat(runContainer(container, "db-plinth-0").succeeded().stderr())
@@ -116,6 +116,16 @@ class ChartRestoreIT {
         assertThat(runContainer(container, "db-plinth-0").succeeded().stderr()).isEmpty();
         try (ServerProcess _ = start(data)) {
             assertThat(ctl(port + 2, "get price --print-value-only")).isEqualTo("12\n");
+            ctl(port, "backup now --keyspace main");
         }
+
+        // The second loss, at first with a value that an earlier restore has left.
+        Files.move(data, dir.resolve("lost-again"));
+        String stale = VALUES + ",backup.restore.extraArgs={--to-revision=1}";
+        CommandRun refused = runContainer(at(pod(stale), "initContainers.0"), "db-plinth-0");
+        assertThat(refused.exitCode()).isOne();
+        assertThat(refused.stderr()).contains("clients have already seen");
+        assertThat(runContainer(container, "db-plinth-0").succeeded().stderr())
+                .contains("using revision 1000000");
     }
 }

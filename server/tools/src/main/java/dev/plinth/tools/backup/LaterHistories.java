@@ -11,10 +11,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
+import java.util.Set;
 
 /**
  * What the main store's backup shows of the time after a restored state: the rest of its history,
- * and the clusters that stem from it. Reads a history only when it is asked about it.
+ * and the histories that began later. Reads a history only when it is asked about it.
  */
 public final class LaterHistories {
     private final BackupKeyspaces backup;
@@ -22,15 +23,20 @@ public final class LaterHistories {
     /** The last history of each cluster ID, in the order in which these clusters began. */
     private final SequencedMap<String, Candidate> lastByCluster = new LinkedHashMap<>();
 
+    private final Set<String> relatedClusters;
     private final Map<String, ClusterRows> rowsByCluster = new HashMap<>();
 
     /**
      * Prepares the reading.
      *
      * @param histories those that end after the restored state, the oldest first
+     * @param relatedClusters the IDs of the clusters that are known to stem from that state. The
+     *     access rules of any other cluster could lock the operator out
      */
-    public LaterHistories(BackupKeyspaces backup, List<Candidate> histories) {
+    public LaterHistories(
+            BackupKeyspaces backup, List<Candidate> histories, Set<String> relatedClusters) {
         this.backup = backup;
+        this.relatedClusters = Set.copyOf(relatedClusters);
         for (Candidate each : histories) {
             if (each.first() != null) {
                 lastByCluster.put(each.cluster(), each);
@@ -46,13 +52,17 @@ public final class LaterHistories {
     }
 
     /**
-     * Returns the last catalog that any of the first {@code count} {@link #clusters} has had. It is
-     * empty if the backup has no keyspaces, so that their absence costs no second replay.
+     * Returns the last catalog that a related one of the first {@code count} {@link #clusters} has
+     * had. It is empty if the backup has no keyspaces, so that their absence costs no second
+     * replay.
      */
     public Catalog lastCatalog(int count) throws IOException {
         if (count > 0 && !backup.names().isEmpty()) {
             for (String cluster : clusters().subList(0, count).reversed()) {
-                Catalog catalog = rowsOf(cluster).catalog();
+                Catalog catalog =
+                        relatedClusters.contains(cluster)
+                                ? rowsOf(cluster).catalog()
+                                : Catalog.EMPTY;
                 if (!catalog.equals(Catalog.EMPTY)) {
                     return catalog;
                 }

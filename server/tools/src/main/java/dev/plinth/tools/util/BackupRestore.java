@@ -33,6 +33,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -115,7 +116,7 @@ record BackupRestore(UtilContext context) {
                                             chosen.last().revision() - reached.revision(),
                                             chosen.last()));
         }
-        // The clients of an unrelated cluster at the same URL do not matter.
+        // Any later cluster counts, because older releases did not record what they had restored.
         long seenRevision =
                 laterHistories(source, reached).stream()
                         .mapToLong(each -> each.last().revision())
@@ -126,7 +127,19 @@ record BackupRestore(UtilContext context) {
                 new KeyspaceSource.State(
                         BackupKeyspaces.describe(reached), reached.revision(), seenRevision),
                 keyspaces,
-                new LaterHistories(keyspaces, laterHistories(source, reached)));
+                later(source, keyspaces));
+    }
+
+    private static LaterHistories later(BackupSource source, BackupKeyspaces keyspaces)
+            throws IOException {
+        Candidate chosen = source.replayedHistory();
+        List<Candidate> histories = laterHistories(source, keyspaces.restoredMoment());
+        Set<String> related = new HashSet<>(Set.of(chosen.cluster()));
+        histories.stream()
+                .map(Candidate::cluster)
+                .filter(cluster -> Lineage.isSame(cluster, chosen.cluster()))
+                .forEach(related::add);
+        return new LaterHistories(keyspaces, histories, related);
     }
 
     /** The histories that have something from after the restored state, the oldest first. */
@@ -138,9 +151,7 @@ record BackupRestore(UtilContext context) {
             later.add(chosen);
         }
         List<Candidate> all = source.histories().named(/* name= */ "");
-        all.subList(all.indexOf(chosen) + 1, all.size()).stream()
-                .filter(each -> Lineage.isSame(each.cluster(), chosen.cluster()))
-                .forEach(later::add);
+        later.addAll(all.subList(all.indexOf(chosen) + 1, all.size()));
         return later;
     }
 
@@ -240,9 +251,7 @@ record BackupRestore(UtilContext context) {
     /** Keeps the tenants of later keyspaces out of the main store in a database. */
     private void restrictAccess(BackupSource source, Path database, Moment reached)
             throws IOException, ToolFailure {
-        LaterHistories later =
-                new LaterHistories(
-                        source.keyspaces(context.disk(), reached), laterHistories(source, reached));
+        LaterHistories later = later(source, source.keyspaces(context.disk(), reached));
         Catalog last = later.lastCatalog(later.clusters().size());
         if (last.equals(Catalog.EMPTY)) {
             return;

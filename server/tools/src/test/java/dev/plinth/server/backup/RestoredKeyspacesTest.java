@@ -12,7 +12,9 @@ import com.google.gson.JsonParser;
 import dev.plinth.cli.Console;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
+import dev.plinth.keyspaces.catalog.CatalogRows;
 import dev.plinth.keyspaces.catalog.Keyspace;
+import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.FileTarget;
 import dev.plinth.server.backup.archive.Moment;
@@ -164,6 +166,84 @@ class RestoredKeyspacesTest {
                 .doesNotHaveDuplicates();
     }
 
+    /** Stores a main store that is closed to all but "a" after revision 3, and a keyspace. */
+    private void mainStoreThatIsClosedLater() throws IOException {
+        BackupSite.Cluster main = run(1, "open");
+        main.put("k", "closed");
+        // Format 1, no port, no server name, client name "a", only listed, older ones refused.
+        byte[] row = {1, 0, 0, 1, 1, 'a', 1, 1};
+        main.commit(member ->
+                member.backend.put(
+                        SchemaBucket.CLUSTER, BackupSite.bytes(CatalogRows.PREFIX + "main"), row));
+        main.members.getFirst().work();
+        moveTo("");
+        keyspace("shop", 0xa);
+    }
+
+    @Test
+    void earlierStateKeepsTheLaterListOfTheMainStore() throws IOException {
+        mainStoreThatIsClosedLater();
+
+        assertThat(util(0, "restore --data-dir=a --to-revision=2"))
+                .contains("admits only client name a\n", "leaves out 1 later revisions")
+                .doesNotContain("will admit every");
+        assertThat(util(0, "restore --output=a.db --to-revision=2"))
+                .contains("the restore has closed it")
+                .doesNotContain("will admit every");
+    }
+
+    @Test
+    void lateMemberGetsTheIdOfTheOthers_butAnotherRestoreNeedsALargerBump() throws IOException {
+        mainStoreThatIsClosedLater();
+        String state = "--to-revision=2 --mark-compacted --history=" + mainHistory();
+        String two = " --initial-cluster=default=http://localhost:2380,b=http://b:2380";
+        String id = restoredId("--data-dir=a --bump-revision=3 " + state + two);
+        site.millis += MINUTE;
+        BackupSite.Cluster restored = run(Long.parseUnsignedLong(id, 16), "restored");
+        for (int i = 0; i < 5; i++) {
+            restored.put("k", "restored");
+        }
+        restored.members.getFirst().work();
+        moveTo("");
+
+        assertThat(restoredId("--data-dir=b --bump-revision=3 " + state + two)).isEqualTo(id);
+        assertThat(util(1, "restore --data-dir=c --bump-revision=3 " + state))
+                .contains("clients have already seen 7", "--bump-revision 9");
+        assertThat(folder.resolve("c").toFile().list()).containsExactly("restore.unfinished");
+        util(0, "restore --data-dir=c --bump-revision=9 " + state);
+    }
+
+    private String mainHistory() throws IOException {
+        Target target = new FileTarget(backups(), FileTarget.Reserve.NONE);
+        return new Archive(target, site.libraries, null).segments().getFirst();
+    }
+
+    @Test
+    void rivalHistoriesOfAKeyspaceNeedAChoice() throws Exception {
+        BackupSite.Cluster shop = run(0xa, "common");
+        String first = site.histories().getLast();
+        site.millis += MINUTE;
+        run(0xa, "rival");
+        shop.put("k", "own");
+        shop.members.getFirst().workFor(2 * MINUTE);
+        moveTo("keyspaces/shop");
+        BackupKeyspaces source = source(site.millis);
+
+        assertThatThrownBy(() -> source.find(shop()))
+                .matches(e -> e instanceof MissingDataException it && it.needsOtherFlags());
+        assertThat(
+                        source.withHistories(Map.of("shop", first))
+                                .find(shop())
+                                .writeTo(folder.resolve("a"))
+                                .revision())
+                .isEqualTo(3);
+
+        String main = mainStore(1);
+        assertThat(util(0, "restore --data-dir=b --history=" + main + " --history=" + first))
+                .contains("of history " + main);
+        assertThat(util(1, "restore --data-dir=c --history=none")).contains("no history none");
+    }
+
     @Test
     void chosenHistoryNamesTheKeyspacesThatItLacks() throws IOException {
         keyspace("deleted", 0xd);
@@ -267,7 +347,8 @@ class RestoredKeyspacesTest {
         site.useKeys(current);
         assertThatThrownBy(() -> source(site.millis).find(shop()).writeTo(folder.resolve("a")))
                 .isInstanceOf(MissingDataException.class)
-                .hasMessageContaining("is encrypted with the key");
+                .hasMessageContaining("is encrypted with the key")
+                .matches(e -> ((MissingDataException) e).needsOtherFlags());
         site.useKeys(current + "\n" + old);
         assertThat(source(site.millis).find(shop()).writeTo(folder.resolve("b")).revision())
                 .isEqualTo(2);
