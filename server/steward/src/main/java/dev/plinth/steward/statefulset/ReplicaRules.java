@@ -49,8 +49,8 @@ record ReplicaRules(StatefulSetState statefulSets, Survey survey) {
 
     /**
      * Returns why no replica may be added now; null if one may. All voters' pods must have the same
-     * {@code --max-learners}, because each member checks its own limit of learners when it applies
-     * a change. During an update, members with different limits would disagree about who was added.
+     * {@code --max-learners}, because releases up to 0.5.0 check their own limit when they apply a
+     * change. During an update, members with different limits would disagree about who was added.
      */
     private @Nullable String obstacleToAdding() {
         long learnersMax = survey.here().ownReport().learnersMax();

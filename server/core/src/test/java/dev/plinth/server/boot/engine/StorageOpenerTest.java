@@ -19,6 +19,7 @@ import dev.plinth.server.boot.discovery.DnsNameService;
 import dev.plinth.server.boot.formation.ClusterPlan;
 import dev.plinth.server.boot.formation.InitialMembers;
 import dev.plinth.server.boot.formation.NewCluster;
+import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.lifecycle.StartException;
@@ -26,10 +27,12 @@ import dev.plinth.server.observability.Log;
 import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.replication.consensus.EntryLog;
 import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberJson;
 import dev.plinth.server.state.storage.DamageException;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
+import dev.plinth.server.state.storage.InitialLogFiles;
 import dev.plinth.server.state.storage.WalEntryLog;
 import dev.plinth.server.state.storage.WalMetadata;
 import dev.plinth.server.testing.CapturedLog;
@@ -40,6 +43,9 @@ import dev.plinth.walio.io.SystemClock;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -172,6 +178,49 @@ class StorageOpenerTest {
             backend.endEntry();
             backend.forceCommit();
         }
+    }
+
+    @Test
+    void directoryThatEtcdctl34HasRestoredGetsItsMembers() throws Exception {
+        restoreWithDatabaseOfOthers(/* databaseTerm= */ 7);
+        try (RunningParts parts = new RunningParts(log)) {
+            assertThat(open(null, parts).membership().view().members()).containsOnlyKeys(9L);
+        }
+        assertThat(captured.text()).containsOnlyOnce("corrected the database's members");
+        openAndClose(null);
+        assertThat(captured.text()).containsOnlyOnce("corrected the database's members");
+    }
+
+    @Test
+    void databaseOfAnotherRestoreIsRefused() throws Exception {
+        restoreWithDatabaseOfOthers(InitialLogFiles.TERM);
+        assertThatThrownBy(() -> openAndClose(null))
+                .hasMessageContaining("the log belongs to member 9");
+    }
+
+    /** Leaves the log of the restored member 9, and a database that knows only member 2. */
+    private void restoreWithDatabaseOfOthers(long databaseTerm) throws Exception {
+        disk.makeDurableDirectory(config.identity().dataDir());
+        dir.prepare();
+        try (RunningParts parts = new RunningParts(log)) {
+            // A founder's log appears only with its first commit.
+            OpenedStorage engine = open(new NewCluster(config).planFromFlags(), parts);
+            Backend backend = engine.backend().get();
+            backend.beginEntry(1, databaseTerm);
+            engine.membership().apply(addition(2));
+            backend.endEntry();
+            backend.forceCommit();
+        }
+        var self = new ClusterMember(9, "m", List.of("http://m:1"), List.of(), false);
+        InitialLogFiles.write(
+                disk,
+                new SystemClock(),
+                dir.snap(),
+                dir.wal(),
+                new WalMetadata(9, 5),
+                new ClusterView(new TreeMap<>(Map.of(9L, self)), Set.of(), null, null),
+                CompatVersion.V3_7,
+                SMALL_LOG);
     }
 
     private static ConfChange addition(long id) {

@@ -24,12 +24,14 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** A member that any version of etcd, or Plinth, can run, on any copy of its directory. */
 final class Node {
     private static final long CALL_SECONDS = 15;
     private static final String CONFIGURATION = "switched to configuration ";
+    private static final Pattern DECIMAL = Pattern.compile("\\d+");
 
     final String name;
     final int clientPort = LoopbackPorts.free();
@@ -37,6 +39,7 @@ final class Node {
     long id;
     boolean isLearner;
 
+    private boolean isPlinth;
     private @Nullable ServerProcess process;
     private @Nullable ManagedChannel channel;
 
@@ -70,6 +73,7 @@ final class Node {
                                 "--election-timeout=500",
                                 "--strict-reconfig-check=false"));
         flags.addAll(moreFlags);
+        isPlinth = program.contains("server");
         process = ServerProcess.in(folder, program, clientPort, flags);
         channel = NettyChannelBuilder.forAddress("127.0.0.1", clientPort).usePlaintext().build();
     }
@@ -80,7 +84,8 @@ final class Node {
 
     /** Waits until the member serves. It has then applied all that was committed at its start. */
     void awaitReady() {
-        process().awaitReady();
+        // etcd 3.4 does not log that it is ready.
+        process().awaitStartLine("serving client traffic");
         id = status().getHeader().getMemberId();
     }
 
@@ -109,7 +114,12 @@ final class Node {
                         .toList()
                         .getLast();
         int start = line.indexOf(CONFIGURATION) + CONFIGURATION.length();
-        return line.substring(start, line.indexOf('"', start));
+        String ids = line.substring(start, line.indexOf('"', start));
+        // Plinth logs the IDs in hexadecimal, and etcd in decimal.
+        return isPlinth
+                ? ids
+                : DECIMAL.matcher(ids)
+                        .replaceAll(id -> Long.toHexString(Long.parseUnsignedLong(id.group())));
     }
 
     ClusterGrpc.ClusterBlockingStub cluster() {

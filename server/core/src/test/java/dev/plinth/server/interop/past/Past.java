@@ -88,7 +88,11 @@ final class Past implements AutoCloseable {
         if (draw < 6 && learner != null && random.nextInt(3) > 0) {
             promote(learner);
         } else if (draw < 6 && nodes.size() < NODES_MAX) {
-            add(/* isLearner= */ random.nextInt(4) > 0);
+            boolean isLearner = random.nextInt(4) > 0;
+            // kubeadm promotes each new member at once.
+            if (add(isLearner) && isLearner && random.nextBoolean()) {
+                promote(nodes.getLast());
+            }
         } else if (draw < 7) {
             steps.add("add a voter with the URL of " + any.name);
             var _ = requestAddition(any.peerUrl, /* isLearner= */ false);
