@@ -5,6 +5,7 @@ import dev.plinth.raft.ConfChange;
 import dev.plinth.raft.ConfChangeType;
 import dev.plinth.raft.ProgressStatus;
 import dev.plinth.raft.Status;
+import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.consensus.ConsensusMember;
 import dev.plinth.server.replication.consensus.MemberChanges;
@@ -12,6 +13,7 @@ import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.ClusterCalls;
 import dev.plinth.server.replication.member.DependentGroups;
+import dev.plinth.server.replication.member.PeerPrograms;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberIds;
@@ -117,12 +119,25 @@ public final class ClusterOperations implements ClusterCalls {
         ConfChangeType type = isLearner ? ConfChangeType.ADD_LEARNER_NODE : ConfChangeType.ADD_NODE;
         String context =
                 isLearner
-                        ? MemberJson.writeLearnerAddition(added, member.learnersMax())
+                        ? MemberJson.writeLearnerAddition(added, learnersMax())
                         : MemberJson.write(added);
         return checkIfStrict(checks -> checks.checkAdd(isLearner))
                 .thenCompose(_ -> isLearner ? checkRoomFor(added) : dependents.checkNewVoter())
                 .thenCompose(_ -> proposeChange(type, id, context))
                 .thenApply(members -> new AddResult(added, members));
+    }
+
+    /**
+     * etcd 3.5 refuses a second learner whatever the entry says, and exits when that one starts.
+     */
+    private long learnersMax() {
+        ClusterView view = cluster.get();
+        boolean hasEtcd35 =
+                CompatVersion.ofCluster(view.version()) == CompatVersion.V3_5
+                        && view.members().keySet().stream()
+                                .anyMatch(
+                                        id -> peers.programs().of(id) == PeerPrograms.Program.ETCD);
+        return hasEtcd35 ? Math.min(1, member.learnersMax()) : member.learnersMax();
     }
 
     /**
@@ -149,7 +164,7 @@ public final class ClusterOperations implements ClusterCalls {
      */
     private boolean exceedsLimit(ClusterMember learner) {
         ClusterView view = cluster.get();
-        return view.learnerCount() >= member.learnersMax()
+        return view.learnerCount() >= learnersMax()
                 && view.list().stream()
                         .flatMap(other -> other.peerUrls().stream())
                         .noneMatch(learner.peerUrls()::contains);

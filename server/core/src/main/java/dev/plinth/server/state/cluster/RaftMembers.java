@@ -112,9 +112,9 @@ public final class RaftMembers {
         RaftMembers members = inSnapshot(stored, announced);
         ClusterView rows = stored.view();
         ClusterView result = members.view();
-        // A database that has all the attributes comes from a version that updates its rows.
+        // A version that does not update its rows also leaves out the published attributes.
         boolean areRowsUpdated =
-                result.list().stream().allMatch(each -> hasAttributesOf(rows, each));
+                result.list().stream().noneMatch(each -> lacksAttributesOf(rows, each));
         for (ClusterMember member : result.list()) {
             long id = member.id();
             ClusterMember row = rows.members().get(id);
@@ -131,19 +131,22 @@ public final class RaftMembers {
         List<Long> configured = ids(stored.confState());
         boolean isConfStateCurrent = configured.containsAll(result.members().keySet());
         for (ClusterMember row : rows.list()) {
-            // The rest of the rows are former members, or were added after the snapshot.
+            // The other rows are former members, or were added after the snapshot. An etcd that
+            // replays its log sets the record back, so a new learner may be missing there.
+            boolean isNewLearner = row.isLearner() && !row.hasPublished();
             if (!result.members().containsKey(row.id())
                     && isConfStateCurrent
-                    && (configured.contains(row.id()) || !row.hasPublished())) {
-                result = result.withMember(row);
+                    && (configured.contains(row.id()) || isNewLearner)) {
+                boolean isVoter = stored.confState().voters().contains(row.id());
+                result = result.withMember(row.withRole(!isVoter));
             }
         }
         return result;
     }
 
-    private static boolean hasAttributesOf(ClusterView rows, ClusterMember member) {
+    private static boolean lacksAttributesOf(ClusterView rows, ClusterMember member) {
         ClusterMember row = rows.members().get(member.id());
-        return row == null || row.clientUrls().equals(member.clientUrls());
+        return row != null && member.hasPublished() && !row.hasPublished();
     }
 
     private static List<Long> ids(ConfState state) {

@@ -72,7 +72,7 @@ class EtcdWithPastIT {
     void plinthHasTheVotersOfEtcdAndKeepsThemOnTheWayBack(long seed) throws IOException {
         try (Past cluster = new Past(seed, dir)) {
             try {
-                Path original = cluster.run();
+                Path original = cluster.run(/* stepCount= */ 11);
                 Path copy = dir.resolve("copy");
                 CommandRun.of("cp", "-a", original.toString(), copy.toString()).succeeded();
 
@@ -95,7 +95,7 @@ class EtcdWithPastIT {
     @Test
     void nobodyIsRefusedOnTheWayBackAndForthOrAfterAForcedStart() throws IOException {
         try (Past cluster = new Past(/* seed= */ 1, dir)) {
-            Path folder = cluster.run();
+            Path folder = cluster.run(/* stepCount= */ 1);
             cluster.switchTo(plinth("--max-learners=2"), folder);
             cluster.force();
             assertThat(cluster.add(/* isLearner= */ true)).isTrue();
@@ -104,7 +104,8 @@ class EtcdWithPastIT {
             cluster.promote(cluster.nodes.get(1));
             cluster.promote(cluster.nodes.get(2));
             cluster.switchTo(etcd(), folder);
-            assertThat(cluster.add(/* isLearner= */ false)).isTrue();
+            assertThat(cluster.add(/* isLearner= */ true)).isTrue();
+            assertThat(cluster.add(/* isLearner= */ true)).as("second, beside etcd 3.5").isFalse();
             State expected = State.of(cluster);
             assertThat(expected.members()).hasSize(4);
             assertThat(expected.configurations())

@@ -27,7 +27,6 @@ import java.util.stream.Collectors;
 final class Past implements AutoCloseable {
     private static final String OLD = "3.4.23";
     private static final String NEWER = "3.5.16";
-    private static final int STEPS = 10;
     private static final int NODES_MAX = 3;
 
     /** The members that run. The cluster may also list a learner that is lost. */
@@ -52,12 +51,12 @@ final class Past implements AutoCloseable {
     }
 
     /** Runs the past, and returns the folder with the stopped members' directories. */
-    Path run() throws IOException {
+    Path run(int stepCount) throws IOException {
         steps.add("found with " + version + " " + snapshotFlag);
         nodes.add(newNode());
         startAll();
-        int upgradeStep = random.nextInt(STEPS + 1);
-        for (int step = 0; step <= STEPS; step++) {
+        int upgradeStep = random.nextInt(stepCount);
+        for (int step = 0; step < stepCount; step++) {
             if (step == upgradeStep && version.equals(OLD)) {
                 steps.add("upgrade");
                 stopAll();

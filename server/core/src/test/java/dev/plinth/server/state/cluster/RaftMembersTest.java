@@ -161,7 +161,7 @@ class RaftMembersTest {
     void newerDatabaseKeepsItsChangesButNotItsStaleRows() {
         snapshot(view(started(voter(1)), started(voter(2)), learner(3), voter(4)));
         ClusterView rows =
-                view(voter(1), learner(2), learner(3), learner(5), started(voter(7)))
+                view(voter(1), learner(2), learner(3), learner(5), voter(7))
                         .withRemoved(Set.of(4L));
         ConfState recorded = ConfState.of(List.of(1L, 2L, 3L), List.of(5L));
         assertThat(
