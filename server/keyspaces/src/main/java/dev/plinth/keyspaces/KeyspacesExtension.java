@@ -6,6 +6,7 @@ import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.boot.extension.StoreStates;
 import dev.plinth.server.lifecycle.StartException;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -46,6 +47,11 @@ final class KeyspacesExtension implements MemberExtension {
     @Override
     public void announced() {
         Objects.requireNonNull(keyspaces).startIfNeeded();
+    }
+
+    @Override
+    public StoreStates storeStates() {
+        return Objects.requireNonNull(keyspaces).states();
     }
 
     @Override

@@ -3,6 +3,7 @@ package dev.plinth.keyspaces;
 import dev.plinth.keyspaces.admin.KeyspaceAdmin;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
 import dev.plinth.keyspaces.admin.MemberListeners;
+import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.controller.ControllerState;
 import dev.plinth.keyspaces.controller.MemberCatalog;
 import dev.plinth.keyspaces.links.sockets.KeyspacesPeerEndpoint;
@@ -15,11 +16,14 @@ import dev.plinth.keyspaces.routing.ClientFrontend;
 import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.extension.RunningMember;
+import dev.plinth.server.boot.extension.StoreStates;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.state.storage.MarkFile;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
@@ -178,6 +182,27 @@ final class MemberKeyspaces implements AutoCloseable {
             }
         }
         return total;
+    }
+
+    /** Says which active keyspaces cannot run on this member, and whether others still start. */
+    StoreStates states() {
+        if (running == null) {
+            return StoreStates.NONE;
+        }
+        ControllerState state = controllerState();
+        Map<String, String> troubles = new TreeMap<>();
+        boolean areStarting = false;
+        for (Keyspace keyspace : state.catalog().keyspaces()) {
+            if (keyspace.state() == Keyspace.State.ACTIVE) {
+                String trouble = state.whyNotServing(keyspace.clusterId());
+                if (trouble != null) {
+                    troubles.put(keyspace.name(), trouble);
+                } else {
+                    areStarting |= state.replica(keyspace.clusterId()) == null;
+                }
+            }
+        }
+        return new StoreStates(troubles, areStarting);
     }
 
     /**

@@ -147,10 +147,13 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        try (FileChannel open = channel) {
-            if (Files.isRegularFile(path)) {
-                open.force(/* metaData= */ false);
-            }
+        channel.close();
+    }
+
+    /** Makes the lines durable, unless the file is a pipe or a device. */
+    void sync() throws IOException {
+        if (Files.isRegularFile(path)) {
+            channel.force(/* metaData= */ false);
         }
     }
 }

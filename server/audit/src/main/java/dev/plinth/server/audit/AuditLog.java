@@ -5,6 +5,7 @@ import dev.plinth.server.clients.activity.CallObservers;
 import dev.plinth.server.clients.activity.EndedCall;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.config.LogRotation;
+import dev.plinth.server.files.WriteAccess;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
@@ -54,28 +55,35 @@ public final class AuditLog implements AutoCloseable {
         this.log = log;
     }
 
+    /** Throws if {@link #open} would, and creates nothing. */
+    static void checkWritable(Path path) throws StartException {
+        String obstacle = WriteAccess.obstacleForFile(path);
+        if (obstacle != null) {
+            throw new StartException("--audit-log: cannot open " + path + ": " + obstacle);
+        }
+    }
+
     /**
-     * Opens the file, and starts the thread that writes to it.
+     * Opens the file.
      *
      * @param rotation when to rename the file and begin a new one; null to leave that to another
      *     program
      * @throws StartException if the file cannot be opened
      */
-    public static AuditLog start(
-            Path path, @Nullable LogRotation rotation, Metrics metrics, Clock clock, Log log)
+    static AuditFile open(Path path, @Nullable LogRotation rotation, Clock clock)
             throws StartException {
-        AuditFile file;
         try {
-            file =
-                    rotation == null
-                            ? new AuditFile(path, /* bytesMax= */ Long.MAX_VALUE, () -> {})
-                            : new AuditFile(
-                                    path,
-                                    rotation.fileBytesMax(),
-                                    () -> rotate(path, rotation, clock));
+            return rotation == null
+                    ? new AuditFile(path, /* bytesMax= */ Long.MAX_VALUE, () -> {})
+                    : new AuditFile(
+                            path, rotation.fileBytesMax(), () -> rotate(path, rotation, clock));
         } catch (IOException e) {
             throw new StartException("--audit-log: cannot open " + path + ": " + reason(e), e);
         }
+    }
+
+    /** Starts the thread that writes to the file. The caller closes the file after this log. */
+    static AuditLog start(AuditFile file, Metrics metrics, Clock clock, Log log) {
         AuditLog audit = new AuditLog(clock, file, metrics, log);
         audit.writer.start();
 
@@ -127,13 +135,14 @@ public final class AuditLog implements AutoCloseable {
     }
 
     private void run() {
-        try (file) {
+        try {
             while (queue.awaitLines()) {
                 Thread.sleep(queue.write() ? BATCH_MILLIS : RETRY_MILLIS);
             }
             if (!queue.write()) {
                 log.error("the last lines of the audit log are lost");
             }
+            file.sync();
         } catch (IOException | InterruptedException e) {
             log.error("failed to stop", e, "part", "audit log");
         }

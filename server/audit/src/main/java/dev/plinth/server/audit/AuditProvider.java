@@ -9,6 +9,7 @@ import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
 import dev.plinth.walio.io.Clock;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Objects;
@@ -33,15 +34,31 @@ public final class AuditProvider implements ExtensionProvider {
             // the other.
             private volatile @Nullable AuditLog audit;
 
+            // This stays open between the members, because its folder may be gone by then.
+            private volatile @Nullable AuditFile opened;
+
+            @Override
+            public void check(ServerConfig config) throws StartException {
+                AuditLog.checkWritable(file);
+            }
+
+            @Override
+            public void release() {
+                try (AuditFile _ = opened) {
+                    opened = null;
+                } catch (IOException e) {
+                    log.error("failed to stop", e, "part", "audit log");
+                }
+            }
+
             @Override
             public void opened(OpenedMember member) throws StartException {
-                AuditLog started =
-                        AuditLog.start(
-                                file,
-                                config.log().rotation(),
-                                member.context().metrics(),
-                                clock,
-                                log);
+                AuditFile target = opened;
+                if (target == null) {
+                    target = AuditLog.open(file, config.log().rotation(), clock);
+                    opened = target;
+                }
+                AuditLog started = AuditLog.start(target, member.context().metrics(), clock, log);
                 member.parts().onClose("audit log", started);
                 audit = started;
             }

@@ -14,6 +14,7 @@ import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.config.BackupConfig;
+import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.replication.consensus.Consensus;
@@ -21,8 +22,10 @@ import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -40,11 +43,26 @@ final class BackupExtension implements MemberExtension {
      */
     private static final long RESERVE_BYTES = 512L << 20;
 
+    /** How long a shutdown waits for the last upload. */
+    static final Duration STOP_WAIT = Duration.ofSeconds(4);
+
+    /**
+     * The same if another member follows on these files, as in a take-over. Clients wait meanwhile,
+     * and the next member uploads the rest from the journal's file.
+     */
+    private static final Duration RESTART_WAIT = Duration.ofMillis(300);
+
     private record OpenedTarget(
             Target target, Function<Target, Archive> archiveFactory, BackupSchedule.Pace pace) {}
 
     private final BackupConfig settings;
     private final Map<String, String> environment;
+
+    /** Null if there is no backup. All members of the process use it. */
+    private volatile @Nullable OpenedTarget openedTarget;
+
+    /** How long the current member's stop waits for the target. */
+    private volatile Duration stopWait = STOP_WAIT;
 
     /** The backup of the current member. A process may run several members, one after the other. */
     private volatile @Nullable Backup backup;
@@ -61,10 +79,7 @@ final class BackupExtension implements MemberExtension {
         this.environment = environment;
     }
 
-    /**
-     * Opens the target, and makes the member record its changes in a journal, from which the leader
-     * uploads them.
-     */
+    /** Makes the member record its changes in a journal, from which the leader uploads them. */
     @Override
     public void opened(OpenedMember member) throws StartException {
         if (!settings.isOn()) {
@@ -72,7 +87,7 @@ final class BackupExtension implements MemberExtension {
         }
         MemberContext context = member.context();
         RunningParts parts = member.parts();
-        OpenedTarget opened = openTarget(context, parts);
+        OpenedTarget opened = Objects.requireNonNull(openedTarget);
         tenantCheck =
                 () ->
                         TenantWarning.check(
@@ -173,7 +188,7 @@ final class BackupExtension implements MemberExtension {
         if (current != null) {
             BackupThreads threads = new BackupThreads(current, member.opened().context().log());
             threads.start();
-            member.opened().parts().onClose("backup", threads);
+            member.opened().parts().onClose("backup", () -> threads.stop(stopWait));
         }
     }
 
@@ -186,29 +201,54 @@ final class BackupExtension implements MemberExtension {
         }
     }
 
-    private OpenedTarget openTarget(MemberContext context, RunningParts parts)
-            throws StartException {
+    @Override
+    public synchronized void stopping(boolean isSignalled) {
+        stopWait = isSignalled ? STOP_WAIT : RESTART_WAIT;
+        if (shared != null) {
+            shared.limitStopWait(stopWait);
+        }
+    }
+
+    @Override
+    public void release() {
+        OpenedTarget opened = openedTarget;
+        if (opened != null) {
+            opened.target().close();
+        }
+    }
+
+    /** Opens the target without contacting it, and reads the keys. */
+    @Override
+    public void check(ServerConfig config) throws StartException {
+        if (!settings.isOn()) {
+            return;
+        }
         String flagToBlame = "--backup-url";
         try {
             Libraries libraries = Libraries.load();
-            // A negative quota means that there is none. The upper limit keeps the sum below from
-            // overflowing.
-            long quotaBytes = Math.clamp(context.config().storage().quotaBytes(), 0, 1L << 50);
-            FileTarget.Reserve reserve =
-                    new FileTarget.Reserve(
-                            List.of(context.dir().root(), context.dir().wal()),
-                            quotaBytes + RESERVE_BYTES);
-            Target target = BackupUrl.open(settings.url(), environment, libraries, reserve);
-            parts.onClose("backup's target", target);
             flagToBlame = "--backup-key-file";
             Path keyFile = settings.keyFile();
             KeyFile keys = keyFile == null ? null : KeyFile.read(keyFile, libraries);
-            return new OpenedTarget(
-                    target,
-                    folder -> new Archive(folder, libraries, keys),
-                    target instanceof FileTarget
-                            ? BackupSchedule.Pace.DIRECTORY
-                            : BackupSchedule.Pace.BUCKET);
+            flagToBlame = "--backup-url";
+            Path dataDir = config.identity().dataDir();
+            // A negative quota means that there is none. The upper limit keeps the sum below from
+            // overflowing.
+            long quotaBytes = Math.clamp(config.storage().quotaBytes(), 0, 1L << 50);
+            FileTarget.Reserve reserve =
+                    new FileTarget.Reserve(
+                            List.of(
+                                    dataDir,
+                                    Objects.requireNonNullElse(
+                                            config.identity().walDir(), dataDir)),
+                            quotaBytes + RESERVE_BYTES);
+            Target target = BackupUrl.open(settings.url(), environment, libraries, reserve);
+            openedTarget =
+                    new OpenedTarget(
+                            target,
+                            folder -> new Archive(folder, libraries, keys),
+                            target instanceof FileTarget
+                                    ? BackupSchedule.Pace.DIRECTORY
+                                    : BackupSchedule.Pace.BUCKET);
         } catch (IOException e) {
             throw new StartException(flagToBlame + ": " + Failures.text(e), e);
         }

@@ -13,9 +13,6 @@ import java.util.concurrent.locks.LockSupport;
 public final class BackupThreads implements AutoCloseable {
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-    /** How long a shutdown waits for the last upload. */
-    private static final Duration STOP_WAIT = Duration.ofSeconds(4);
-
     /**
      * How long a shutdown waits for the last heartbeat, which is a log entry without effect. It
      * records until when the cluster had its final state. It cannot be committed if the other
@@ -77,11 +74,16 @@ public final class BackupThreads implements AutoCloseable {
      */
     @Override
     public void close() {
+        stop(BackupExtension.STOP_WAIT);
+    }
+
+    /** Like {@link #close}, but waits this long for each thread. */
+    void stop(Duration wait) {
         isStopping = true;
         LockSupport.unpark(uploadThread);
         LockSupport.unpark(maintenanceThread);
         try {
-            if (!(uploadThread.join(STOP_WAIT) && maintenanceThread.join(STOP_WAIT))) {
+            if (!(uploadThread.join(wait) && maintenanceThread.join(wait))) {
                 log.warn("the target of the backup does not respond; stopping without it");
             }
         } catch (InterruptedException _) {

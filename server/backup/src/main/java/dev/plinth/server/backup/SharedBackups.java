@@ -10,6 +10,7 @@ import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.state.cluster.HistoryId;
 import dev.plinth.walio.io.Clock;
 import java.security.SecureRandom;
+import java.time.Duration;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -63,7 +64,7 @@ public final class SharedBackups implements AutoCloseable {
     private static final int TROUBLED_KEYSPACES_MAX = 100;
 
     private static final long MAIN_ID_POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
-    private static final long STOP_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(4);
+    private volatile long stopWaitNanos = BackupExtension.STOP_WAIT.toNanos();
 
     private final Target target;
     private final Function<Target, Archive> archiveFactory;
@@ -285,14 +286,20 @@ public final class SharedBackups implements AutoCloseable {
         }
     }
 
+    /** Sets how long a stopping replica waits for its last upload. */
+    void limitStopWait(Duration wait) {
+        stopWaitNanos = wait.toNanos();
+    }
+
     private void stop(KeyspaceBackup backup) throws InterruptedException, ExecutionException {
         running.remove(backup);
         boolean shouldWait = clock.monotonicNanos() - skipStopWaitUntilNanos >= 0;
         try {
-            threads.await(backup.stop(), shouldWait ? STOP_TIMEOUT_NANOS : 0);
+            threads.await(backup.stop(), shouldWait ? stopWaitNanos : 0);
         } catch (TimeoutException _) {
             if (shouldWait) {
-                skipStopWaitUntilNanos = clock.monotonicNanos() + 2 * STOP_TIMEOUT_NANOS;
+                skipStopWaitUntilNanos =
+                        clock.monotonicNanos() + 2 * BackupExtension.STOP_WAIT.toNanos();
             }
             backup.backup()
                     .context()

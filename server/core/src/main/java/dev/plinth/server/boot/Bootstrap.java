@@ -35,26 +35,21 @@ import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.EngineOptions;
 import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.state.storage.OpenedLog;
-import dev.plinth.server.state.storage.StorageCheck;
 import dev.plinth.server.threads.ThreadScheduling;
-import dev.plinth.server.tls.PeerSecurity;
 import dev.plinth.walio.WritePath;
-import dev.plinth.walio.check.LinuxSystemView;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
-import java.security.SecureRandom;
-import java.time.Instant;
 import java.util.List;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether this is a new, a joining or a restarted member, and opens its files. Then passes
- * everything to {@link ProcessAssembly}, which creates the loops.
+ * The second phase of a start, after {@link CheckedStart}. Decides whether this is a new, a joining
+ * or a restarted member, and opens its files. Then passes everything to {@link ProcessAssembly},
+ * which creates the loops.
  */
 public final class Bootstrap {
+    private final CheckedStart checked;
     private final ServerConfig config;
     private final Log log;
     private final Lifecycle lifecycle;
@@ -67,16 +62,12 @@ public final class Bootstrap {
     private final Metrics metrics = new Metrics();
 
     Bootstrap(
-            ServerConfig config,
-            Clock clock,
-            Log log,
-            Lifecycle lifecycle,
-            Extensions extensions,
-            StartContext context) {
-        this.extensions = extensions;
+            CheckedStart checked, Clock clock, Log log, Lifecycle lifecycle, StartContext context) {
+        this.checked = checked;
+        this.extensions = checked.extensions();
         this.context = context;
         this.disk = context.disk();
-        this.config = config;
+        this.config = checked.config();
         this.clock = clock;
         this.log = log;
         this.lifecycle = lifecycle;
@@ -111,7 +102,7 @@ public final class Bootstrap {
                 // Start again with the damage's description, so that an extension can repair the
                 // files. Use a new Bootstrap, because this one's metrics still refer to the
                 // components of the failed start.
-                return new Bootstrap(config, clock, log, lifecycle, extensions, context)
+                return new Bootstrap(checked, clock, log, lifecycle, context)
                         .start(dir, String.valueOf(e.getMessage()));
             } catch (StartException retryFailure) {
                 retryFailure.addSuppressed(e);
@@ -150,11 +141,13 @@ public final class Bootstrap {
             ListenAddresses.checkBindable(
                     inheritedSockets.urlsToBind(config.listeners().metrics()),
                     config.listeners().reusePort());
+            checked.storage().register(metrics);
             if (damage == null) {
-                new StorageCheck(new LinuxSystemView(disk), metrics, log).run(config);
                 lifecycleLog.logSettings(/* isRestart= */ dir.hasWal());
             }
-            PeerPort peerPort = createPeerPort(sockets, ports, parts);
+            PeerPort peerPort =
+                    new PeerPort(
+                            config, sockets, ports, checked.peerSecurity(), metrics, clock, log);
             // In a take-over, this waits until the old process has closed its files.
             ClosedFiles predecessorFiles = context.inherited().filesClosedWait().await();
             StartPlan plan =
@@ -214,20 +207,6 @@ public final class Bootstrap {
             return flags.withoutForcedCluster();
         }
         return planForcesNewCluster ? flags.withForcedCluster() : flags;
-    }
-
-    private PeerPort createPeerPort(SocketLoops sockets, BoundPorts ports, RunningParts parts)
-            throws StartException {
-        ExecutorService lookups = Executors.newVirtualThreadPerTaskExecutor();
-        parts.onClose("lookups of peers", lookups::shutdownNow);
-        PeerSecurity security =
-                PeerSecurity.open(
-                        config,
-                        () -> Instant.ofEpochMilli(clock.wallMillis()),
-                        new SecureRandom(),
-                        lookups,
-                        log);
-        return new PeerPort(config, sockets, ports, security, metrics, clock, log);
     }
 
     /** Finds the members of the cluster that a member without a log founds or joins. */
@@ -300,7 +279,7 @@ public final class Bootstrap {
             System.gc();
         }
         return new ProcessAssembly(
-                        memberContext, lifecycle, parts, sockets, ports, peerPort, extensions)
+                        memberContext, lifecycle, parts, sockets, ports, peerPort, checked)
                 .start(engine);
     }
 

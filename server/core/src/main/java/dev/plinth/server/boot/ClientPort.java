@@ -34,7 +34,6 @@ import dev.plinth.walio.io.SystemClock;
 import io.grpc.MethodDescriptor;
 import io.netty.channel.Channel;
 import java.io.IOException;
-import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -42,11 +41,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.UnaryOperator;
-import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -73,7 +69,6 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     private final SocketLoops eventLoops;
     private final BoundPorts ports;
     private final ListenerSecurity security;
-    private final ExecutorService dnsLookups;
 
     /** The limit for all client ports together; null if there is none. */
     private final @Nullable ConnectionLimit connectionLimit;
@@ -114,14 +109,12 @@ final class ClientPort implements ClientPorts, AutoCloseable {
             SocketLoops eventLoops,
             BoundPorts ports,
             ListenerSecurity security,
-            ExecutorService dnsLookups,
             @Nullable ConnectionLimit connectionLimit,
             Log log) {
         this.config = config;
         this.eventLoops = eventLoops;
         this.ports = ports;
         this.security = security;
-        this.dnsLookups = dnsLookups;
         this.connectionLimit = connectionLimit;
         this.log = log;
         this.sharedServices = new SharedServices(config, log);
@@ -131,43 +124,21 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         return security;
     }
 
-    /**
-     * Reads certificates and keys. It accepts no connections yet.
-     *
-     * @param clock for the validity periods of certificates
-     * @throws StartException if they are not usable
-     */
+    /** Creates the port. It accepts no connections yet. */
     static ClientPort open(
             ServerConfig config,
             SocketLoops eventLoops,
             BoundPorts ports,
-            InstantSource clock,
-            RandomGenerator random,
-            Log log)
-            throws StartException {
+            ListenerSecurity security,
+            Log log) {
         ConnectionLimit connections = connectionLimit(ProcessMetrics.filesMax(), log);
-        ExecutorService lookups = Executors.newVirtualThreadPerTaskExecutor();
-        return new ClientPort(
-                config,
-                eventLoops,
-                ports,
-                ListenerSecurity.open(config, clock, random, lookups, log),
-                lookups,
-                connections,
-                log);
+        return new ClientPort(config, eventLoops, ports, security, connections, log);
     }
 
-    /**
-     * Creates the limit for all client ports together; null if {@code filesMax} is unknown.
-     *
-     * @param filesMax how many files the process may open; 0 if unknown
-     */
-    private static @Nullable ConnectionLimit connectionLimit(long filesMax, Log log)
-            throws StartException {
-        if (filesMax == 0) {
-            return null;
-        }
-        if (filesMax <= RESERVED_FILES) {
+    /** Throws if the process may not open enough files to have any clients. */
+    static void requireEnoughFiles() throws StartException {
+        long filesMax = ProcessMetrics.filesMax();
+        if (filesMax != 0 && filesMax <= RESERVED_FILES) {
             throw new StartException(
                     String.format(
                             Locale.ROOT,
@@ -175,7 +146,18 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                             RESERVED_FILES,
                             filesMax));
         }
-        int connectionsMax = (int) Math.min(filesMax - RESERVED_FILES, Integer.MAX_VALUE);
+    }
+
+    /**
+     * Creates the limit for all client ports together; null if {@code filesMax} is unknown.
+     *
+     * @param filesMax how many files the process may open; 0 if unknown
+     */
+    private static @Nullable ConnectionLimit connectionLimit(long filesMax, Log log) {
+        if (filesMax == 0) {
+            return null;
+        }
+        int connectionsMax = Math.clamp(filesMax - RESERVED_FILES, 1, Integer.MAX_VALUE);
         return new ConnectionLimit(
                 connectionsMax,
                 () ->
@@ -494,7 +476,6 @@ final class ClientPort implements ClientPorts, AutoCloseable {
             stop(open, openHttp);
         }
         sharedServices.close();
-        dnsLookups.shutdownNow();
     }
 
     /**

@@ -19,10 +19,6 @@ import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.LinuxDisk;
 import java.io.IOException;
-import java.security.SecureRandom;
-import java.time.InstantSource;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -41,6 +37,7 @@ final class CrashLoopGuard {
         RunningParts run() throws StartException;
     }
 
+    private final CheckedStart checked;
     private final ServerConfig config;
 
     /** A file that describes the damage which made the last start fail. */
@@ -48,9 +45,10 @@ final class CrashLoopGuard {
 
     private final Log log;
 
-    CrashLoopGuard(ServerConfig config, Log log) {
+    CrashLoopGuard(CheckedStart checked, Log log) {
         Disk disk = new LinuxDisk();
-        this.config = config;
+        this.checked = checked;
+        this.config = checked.config();
         this.mark =
                 MarkFile.ofFailedStart(
                         disk,
@@ -127,11 +125,7 @@ final class CrashLoopGuard {
                             config.listeners().reusePort(),
                             ThreadScheduling::withShortSlice);
             parts.onClose("sockets", sockets);
-            ExecutorService lookups = Executors.newVirtualThreadPerTaskExecutor();
-            parts.onClose("lookups", lookups::shutdownNow);
-            ListenerSecurity security =
-                    ListenerSecurity.open(
-                            config, InstantSource.system(), new SecureRandom(), lookups, log);
+            ListenerSecurity security = checked.listenerSecurity();
             for (ListenUrl url : config.listeners().metrics()) {
                 listen(url, security.forMetricsUrl(url), sockets, parts);
             }

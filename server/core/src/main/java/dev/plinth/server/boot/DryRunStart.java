@@ -101,8 +101,9 @@ final class DryRunStart {
         Lifecycle lifecycle =
                 new Lifecycle(silent, /* haltEmbedded= */ () -> {}, /* onServing= */ _ -> {});
         Extensions extensions = Extensions.load(config, /* environment= */ null, clock, silent);
-        try (RunningParts _ =
-                new Bootstrap(config, clock, silent, lifecycle, extensions, context).start()) {
+        try (CheckedStart checked = CheckedStart.of(config, extensions, disk, clock, silent);
+                RunningParts _ =
+                        new Bootstrap(checked, clock, silent, lifecycle, context).start()) {
             lifecycle.serving().get(START_TIMEOUT_SECONDS, TimeUnit.SECONDS);
         }
         return Objects.requireNonNull(wal.get()).closedLog().orElse(null);

@@ -113,15 +113,16 @@ public final class EmbeddedMember implements AutoCloseable {
                 };
         // An embedded member does not notify systemd, because the process belongs to the program.
         Lifecycle lifecycle = new Lifecycle(log, fail, /* onServing= */ _ -> {});
-        RunningParts parts =
-                new Bootstrap(
-                                config,
-                                clock,
-                                log,
-                                lifecycle,
-                                extensions,
-                                StartContext.ofEmbedded(log))
-                        .start();
+        StartContext context = StartContext.ofEmbedded(log);
+        RunningParts parts = new RunningParts(log);
+        try {
+            CheckedStart checked = CheckedStart.of(config, extensions, context.disk(), clock, log);
+            parts.onClose("files of the flags", checked);
+            parts.onClose("member", new Bootstrap(checked, clock, log, lifecycle, context).start());
+        } catch (StartException | RuntimeException | Error e) {
+            parts.close();
+            throw e;
+        }
         EmbeddedMember member = new EmbeddedMember(parts, lifecycle);
         // If the member stops by itself, close it on a new thread, because its own threads end
         // while it closes.

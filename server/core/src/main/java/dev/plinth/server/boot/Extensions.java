@@ -8,6 +8,7 @@ import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.boot.extension.StartPlan;
 import dev.plinth.server.boot.extension.StartingMember;
+import dev.plinth.server.boot.extension.StoreStates;
 import dev.plinth.server.config.ConfigException;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
@@ -73,6 +74,25 @@ final class Extensions implements MemberExtension {
         if (isFlagSet && !present.contains(module)) {
             throw new ConfigException(flag + " needs " + module + " on the class path");
         }
+    }
+
+    @Override
+    public void check(ServerConfig config) throws StartException {
+        for (MemberExtension each : all) {
+            each.check(config);
+        }
+    }
+
+    @Override
+    public void release() {
+        all.forEach(MemberExtension::release);
+    }
+
+    @Override
+    public StoreStates storeStates() {
+        return all.stream()
+                .map(MemberExtension::storeStates)
+                .reduce(StoreStates.NONE, StoreStates::and);
     }
 
     /** Returns the plan of the first extension that has one, or else the plan for a usual start. */

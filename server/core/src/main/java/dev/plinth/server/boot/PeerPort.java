@@ -74,9 +74,6 @@ final class PeerPort {
     private final Clock clock;
     private final Log log;
 
-    /** The local address of outgoing connections; null if the system chooses it. */
-    private final @Nullable InetAddress localAddress;
-
     private final PeerTimeouts timeouts;
 
     /**
@@ -109,15 +106,11 @@ final class PeerPort {
         this.metrics = new NetworkMetrics(metrics);
         this.clock = clock;
         this.log = log;
-        this.localAddress =
-                config.gates().isOn(Gate.SET_MEMBER_LOCAL_ADDR)
-                        ? ownAddress(config.cluster().advertisePeer(), log)
-                        : null;
         this.timeouts =
                 new PeerTimeouts(
                         logIfTooShort("raft-read-timeout", config.peers().readTimeoutNanos()),
                         logIfTooShort("raft-write-timeout", config.peers().writeTimeoutNanos()));
-        this.connector = newConnector();
+        this.connector = newConnector(config, loops, log);
     }
 
     PeerSecurity security() {
@@ -166,7 +159,21 @@ final class PeerPort {
         return new PeerDialer(loops.peerLoop(), connector, security.dialing(), timeouts);
     }
 
-    private Connector newConnector() {
+    /** Creates a dialer for a process whose member has not started. */
+    static PeerDialer newDialer(
+            ServerConfig config, SocketLoops loops, PeerSecurity security, Log log) {
+        return new PeerDialer(
+                loops.peerLoop(),
+                newConnector(config, loops, log),
+                security.dialing(),
+                PeerTimeouts.DEFAULT);
+    }
+
+    private static Connector newConnector(ServerConfig config, SocketLoops loops, Log log) {
+        InetAddress localAddress =
+                config.gates().isOn(Gate.SET_MEMBER_LOCAL_ADDR)
+                        ? ownAddress(config.cluster().advertisePeer(), log)
+                        : null;
         // Like in etcd: an election timeout and one second.
         long connectMillis = config.raft().electionMillis() + 1000;
         Sockets types =

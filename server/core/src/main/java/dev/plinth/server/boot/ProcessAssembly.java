@@ -47,7 +47,6 @@ import dev.plinth.server.replication.peer.http.PeerHttp;
 import dev.plinth.server.replication.reconfiguration.LeadershipTransferOnStop;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Caller;
-import dev.plinth.server.state.auth.PasswordFile;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.threads.ThreadPools;
 import dev.plinth.server.tls.CertificateMetrics;
@@ -56,7 +55,6 @@ import dev.plinth.walio.io.Clock;
 import io.grpc.MethodDescriptor;
 import io.netty.util.concurrent.EventExecutor;
 import java.lang.management.ManagementFactory;
-import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.concurrent.Executor;
@@ -65,7 +63,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Starts the main store's member. It gives a {@link MemberAssembly} its threads and sockets, and
@@ -96,6 +93,7 @@ final class ProcessAssembly {
     private final SocketLoops sockets;
     private final BoundPorts ports;
     private final PeerPort peerPort;
+    private final CheckedStart checked;
     private final Extensions extensions;
     private final SecureRandom random = new SecureRandom();
 
@@ -106,7 +104,7 @@ final class ProcessAssembly {
             SocketLoops sockets,
             BoundPorts ports,
             PeerPort peerPort,
-            Extensions extensions) {
+            CheckedStart checked) {
         this.config = context.config();
         this.log = context.log();
         this.metrics = context.metrics();
@@ -118,7 +116,8 @@ final class ProcessAssembly {
         this.sockets = sockets;
         this.ports = ports;
         this.peerPort = peerPort;
-        this.extensions = extensions;
+        this.checked = checked;
+        this.extensions = checked.extensions();
     }
 
     /** Starts everything. Clients are served once the cluster knows this member. */
@@ -175,13 +174,7 @@ final class ProcessAssembly {
                         () -> lifecycle.requestRestart(/* isRepair= */ true));
         parts.onClose("peers", transport);
         ClientPort clients =
-                ClientPort.open(
-                        config,
-                        sockets,
-                        ports,
-                        () -> Instant.ofEpochMilli(clock.wallMillis()),
-                        random,
-                        log);
+                ClientPort.open(config, sockets, ports, checked.listenerSecurity(), log);
         CertificateMetrics.register(
                 metrics,
                 Stream.concat(clients.security().tlsContexts(), peerPort.security().tlsContexts())
@@ -226,7 +219,11 @@ final class ProcessAssembly {
         DiskWatchdog watchdog = assembly.watchdog();
         RootUserBootstrap rootBootstrap =
                 new RootUserBootstrap(
-                        consensus.member(), auth, services.passwords(), rootPassword(), log);
+                        consensus.member(),
+                        auth,
+                        services.passwords(),
+                        checked.rootPassword(),
+                        log);
         Timers timers = member.timers();
         WarmUpWait warmUp = warmUpWait(services);
         timers.every(ORIGIN_CHECK_NANOS, () -> core.completeOrigin(transport));
@@ -330,11 +327,6 @@ final class ProcessAssembly {
             // The JDK fails on some layouts of cgroups, which must not end the scheduler's timer.
             return -1;
         }
-    }
-
-    private @Nullable String rootPassword() throws StartException {
-        Path file = config.auth().rootPasswordFile();
-        return file == null ? null : PasswordFile.read("root-password-file", file);
     }
 
     private void shortenFirstElection(

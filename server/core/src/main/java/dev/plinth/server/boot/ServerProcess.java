@@ -1,5 +1,6 @@
 package dev.plinth.server.boot;
 
+import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.process.DefaultRoute;
 import dev.plinth.server.boot.process.FlagWarnings;
 import dev.plinth.server.boot.process.Lifecycle;
@@ -8,8 +9,10 @@ import dev.plinth.server.boot.process.ProcessExit;
 import dev.plinth.server.boot.process.VersionReport;
 import dev.plinth.server.boot.takeover.HandOver;
 import dev.plinth.server.boot.takeover.InheritedState;
+import dev.plinth.server.boot.takeover.ServingState;
 import dev.plinth.server.boot.takeover.TakeOver;
 import dev.plinth.server.boot.warmup.WarmUp;
+import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.config.AdvertisedHost;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.config.ConfigException;
@@ -29,8 +32,14 @@ import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.LogSink;
 import dev.plinth.server.observability.SinkLoggerFinder;
 import dev.plinth.server.threads.ThreadScheduling;
+import dev.plinth.server.tls.HandshakeCounts;
+import dev.plinth.server.tls.ListenerSecurity;
+import dev.plinth.server.tls.ServerTls;
 import dev.plinth.text.Secrets;
+import dev.plinth.walio.io.Clock;
+import dev.plinth.walio.io.Disk;
 import dev.plinth.walio.io.IdlePriority;
+import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -38,7 +47,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Future;
+import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,6 +68,11 @@ final class ServerProcess {
     private final Map<String, String> environment;
     private final LogSink sink = SinkLoggerFinder.processSink();
     private final Log log = new Log(sink, "");
+    private final Clock clock = new SystemClock();
+    private final Disk disk = new LinuxDisk();
+
+    /** Whether {@code --check} is given, so that this process must not write to any file. */
+    private boolean isCheck;
 
     private ServerProcess(Map<String, String> environment) {
         this.environment = environment;
@@ -99,6 +116,7 @@ final class ServerProcess {
         if (values.asksForVersion()) {
             return VersionReport.printAsEtcd(System.out, CompatVersion.of(values));
         }
+        isCheck = values.asksForCheck();
         ServerConfig config;
         Extensions extensions;
         try {
@@ -110,7 +128,7 @@ final class ServerProcess {
                 throw new ConfigException("\"" + stray + "\" is not a valid flag");
             }
             config = readConfig(values);
-            extensions = Extensions.load(config, environment, new SystemClock(), log);
+            extensions = Extensions.load(config, environment, clock, log);
         } catch (ConfigException | IOException | RuntimeException e) {
             logRunning(arguments);
             log.warn("failed to verify flags", "error", redactedMessage(e));
@@ -118,20 +136,64 @@ final class ServerProcess {
         }
         FlagWarnings.logAll(config, log);
         logRunning(arguments);
-        WarmUp warmUp = WarmUp.of(config, ScratchMember::start, new SystemClock(), log);
-        if (!values.asksToTakeOver()) {
-            return serve(
-                    config, extensions, warmUp, InheritedState.none(log), /* takeOver= */ null);
+        if (isCheck) {
+            return check(config, extensions);
         }
-        TakeOver takeOver = new TakeOver(config, environment, new SystemClock(), log);
+        WarmUp warmUp = WarmUp.of(config, ScratchMember::start, clock, log);
+        return values.asksToTakeOver()
+                ? takeOver(config, extensions, warmUp)
+                : start(config, extensions, warmUp);
+    }
+
+    /** Runs {@code --check}. */
+    private int check(ServerConfig config, Extensions extensions) {
+        try (CheckedStart checked = CheckedStart.of(config, extensions, disk, clock, log)) {
+            new StartChecks(checked, disk, clock, log).runAlone();
+        } catch (StartException e) {
+            log.error(
+                    "check: the member would not start or not serve", "error", redactedMessage(e));
+            return EXIT_FAILED;
+        }
+        log.drain();
+        System.out.println("the check has found nothing that would stop the member");
+        return 0;
+    }
+
+    private int start(ServerConfig config, Extensions extensions, WarmUp warmUp) {
+        warmUp.startFirstCalls();
+        try {
+            CheckedStart checked = CheckedStart.of(config, extensions, disk, clock, log);
+            new ReadOnlyChecks(config, disk, log).checkDataOfOtherProgram();
+            return serve(checked, warmUp, InheritedState.none(log), /* takeOver= */ null);
+        } catch (StartException e) {
+            return logFailedStart(e);
+        }
+    }
+
+    private int takeOver(ServerConfig config, Extensions extensions, WarmUp warmUp) {
+        CheckedStart checked;
+        TakeOver takeOver;
         InheritedState inherited;
         try {
+            checked = CheckedStart.of(config, extensions, disk, clock, log);
+            StartChecks checks = new StartChecks(checked, disk, clock, log);
+            takeOver = new TakeOver(config, checks, environment, clock, log);
             inherited = takeOver.run(hasEnded -> warmUpBesideOldProcess(warmUp, hasEnded));
         } catch (StartException e) {
             log.fatal("take-over: refused", "error", redactedMessage(e));
             return EXIT_FAILED;
         }
-        return serve(config, extensions, warmUp, inherited, takeOver);
+        if (takeOver.hasFoundProcess()) {
+            if (config.cluster().forceNewCluster()) {
+                log.warn(
+                        "take-over: ignoring --force-new-cluster",
+                        "remedy",
+                        "remove the flag. To force a new cluster, stop the member and start it");
+            }
+            checked.dropOneTimeActions();
+        }
+        warmUp.startFirstCalls();
+        return serve(checked, warmUp, inherited, takeOver);
     }
 
     /** No client waits for this process yet, so it leaves the cores to the one that serves. */
@@ -139,7 +201,7 @@ final class ServerProcess {
             throws IOException {
         if (warmUp.warmUpState().isWarm()) {
             // A flag or a limit has turned the warm-up off. The take-over should then be quick.
-            DryRunStart.run(new SystemClock(), log);
+            DryRunStart.run(clock, log);
             return;
         }
         try (IdlePriority idle = IdlePriority.begin()) {
@@ -149,7 +211,7 @@ final class ServerProcess {
             warmUp.runBesideOldProcess(
                     WARM_UP_LIMIT, /* lowersCompilers= */ !idle.isPermitted(), hasOldProcessEnded);
             if (!hasOldProcessEnded.getAsBoolean()) {
-                DryRunStart.run(new SystemClock(), log);
+                DryRunStart.run(clock, log);
             }
         }
     }
@@ -186,7 +248,11 @@ final class ServerProcess {
             throws ConfigException, IOException {
         String host = AdvertisedHost.apply(values, DefaultRoute::address);
         ServerConfig config = ConfigRules.buildConfig(values);
-        LogSetup.configure(sink, config.log());
+        if (isCheck) {
+            LogSetup.configureForCheck(sink, config.log());
+        } else {
+            LogSetup.configure(sink, config.log());
+        }
         LogSetup.writeInBackground(sink);
         if (host != null) {
             log.info("detected default host for advertise", "host", host);
@@ -202,12 +268,11 @@ final class ServerProcess {
      * @param takeOver null unless this process takes over from an old one
      */
     private int serve(
-            ServerConfig config,
-            Extensions extensions,
+            CheckedStart checked,
             WarmUp warmUp,
             InheritedState firstInherited,
             @Nullable TakeOver takeOver) {
-        warmUp.startFirstCalls();
+        ServerConfig config = checked.config();
         if (config.identity().wasDataDirDefaulted()) {
             log.warn(
                     "'data-dir' was empty; using default",
@@ -230,23 +295,30 @@ final class ServerProcess {
                 // them.
                 var _ = lifecycle.serving().thenRun(WarmUp::preloadProtobufDescriptors);
                 // Lets a later process take over from this one.
-                HandOver handOver =
-                        new HandOver(inherited.sockets(), lifecycle, new SystemClock(), log);
-                StartContext context = StartContext.ofServer(inherited, handOver);
+                HandOver handOver = new HandOver(inherited.sockets(), lifecycle, clock, log);
+                ListenerSecurity security = checked.listenerSecurity();
+                BiConsumer<OpenedMember, SocketLoops> onStarted =
+                        (member, loops) -> {
+                            Supplier<ServingState> state =
+                                    () ->
+                                            servingState(
+                                                    member,
+                                                    lifecycle,
+                                                    security,
+                                                    checked.extensions());
+                            handOver.memberStarted(member, loops, state);
+                            if (takeOver != null) {
+                                takeOver.memberStarted(state, lifecycle);
+                            }
+                        };
+                StartContext context =
+                        StartContext.ofServer(inherited, onStarted, handOver::filesClosed);
                 RunningParts parts =
-                        new CrashLoopGuard(config, log)
+                        new CrashLoopGuard(checked, log)
                                 .start(() ->
-                                        new Bootstrap(
-                                                        config,
-                                                        new SystemClock(),
-                                                        log,
-                                                        lifecycle,
-                                                        extensions,
-                                                        context)
+                                        new Bootstrap(checked, clock, log, lifecycle, context)
                                                 .start());
-                if (takeOver != null) {
-                    takeOver.memberStarted(lifecycle.serving());
-                }
+                checked.dropOneTimeActions();
                 // Set the threads' time slices, so that requests interrupt background work.
                 WarmUp.threadFactory().newThread(() -> ThreadScheduling.setSlices(log)).start();
                 int code = lifecycle.awaitEnd(parts);
@@ -260,15 +332,37 @@ final class ServerProcess {
                                 : "starting again");
             }
         } catch (StartException e) {
-            // etcd logs these two messages for every failed start, even without discovery.
-            log.error("bootstrap failed", "error", redactedMessage(e));
-            log.fatal("discovery failed", "error", redactedMessage(e));
-            return EXIT_FAILED;
+            return logFailedStart(e);
         } catch (RuntimeException | Error e) {
             log.error("bootstrap failed", e);
             log.fatal("discovery failed", "error", redactedMessage(e));
             return EXIT_FAILED;
         }
+    }
+
+    private static ServingState servingState(
+            OpenedMember member,
+            Lifecycle lifecycle,
+            ListenerSecurity security,
+            Extensions extensions) {
+        boolean hasLeader = member.consensus().member().leaderId() != 0;
+        // With --wait-for-warm-up, a member that could serve keeps its clients waiting.
+        boolean awaitsWarmUp =
+                member.context().config().warmUpWaitNanos() > 0
+                        && !lifecycle.warmUpState().isWarm();
+        ServerTls tls = security.client();
+        return new ServingState(
+                lifecycle.serving().state() == Future.State.SUCCESS || (hasLeader && awaitsWarmUp),
+                hasLeader,
+                tls == null ? HandshakeCounts.Snapshot.NONE : tls.handshakes(),
+                extensions.storeStates());
+    }
+
+    private int logFailedStart(StartException failure) {
+        // etcd logs these two messages for every failed start, even without discovery.
+        log.error("bootstrap failed", "error", redactedMessage(failure));
+        log.fatal("discovery failed", "error", redactedMessage(failure));
+        return EXIT_FAILED;
     }
 
     /**

@@ -1,7 +1,6 @@
 package dev.plinth.server.boot;
 
 import dev.plinth.server.boot.extension.OpenedMember;
-import dev.plinth.server.boot.takeover.HandOver;
 import dev.plinth.server.boot.takeover.InheritedState;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.observability.Log;
@@ -25,13 +24,12 @@ record StartContext(
         BiConsumer<OpenedMember, SocketLoops> onStarted,
         Runnable onFilesClosed) {
 
-    static StartContext ofServer(InheritedState inherited, HandOver handOver) {
+    static StartContext ofServer(
+            InheritedState inherited,
+            BiConsumer<OpenedMember, SocketLoops> onStarted,
+            Runnable onFilesClosed) {
         return new StartContext(
-                new LinuxDisk(),
-                EngineOptions.SERVER,
-                inherited,
-                handOver::memberStarted,
-                handOver::filesClosed);
+                new LinuxDisk(), EngineOptions.SERVER, inherited, onStarted, onFilesClosed);
     }
 
     /**

@@ -54,6 +54,7 @@ public final class ConfigFile {
                     "peer-crl-file",
                     "config-file",
                     "take-over",
+                    "check",
                     "version");
 
     /** The keys whose invalid values get etcd's special error message for URLs. */

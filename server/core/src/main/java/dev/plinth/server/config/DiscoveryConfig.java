@@ -37,6 +37,11 @@ public record DiscoveryConfig(
     public record CallSettings(
             String token, long requestTimeoutNanos, String user, String password) {}
 
+    /** Whether the initial members come from DNS or from a discovery service. */
+    public boolean isUsed() {
+        return !srvDomain.isEmpty() || !endpoints.isEmpty();
+    }
+
     static DiscoveryConfig of(FlagValues flags) {
         String user = flags.text("discovery-user");
         String password = flags.text("discovery-password");

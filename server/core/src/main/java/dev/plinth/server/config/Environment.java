@@ -67,7 +67,8 @@ public final class Environment {
             if (!key.startsWith(PREFIX) || NON_FLAG_VARIABLES.contains(key) || value.isEmpty()) {
                 continue;
             }
-            GoFlag flag = flagsByVariable.get(key);
+            // ETCD_CHECK may be a variable of the user's scripts, and must not end the member.
+            GoFlag flag = key.equals("ETCD_CHECK") ? null : flagsByVariable.get(key);
             if (flag == null) {
                 // Hide the value. It may be anything, such as the ETCD_ROOT_PASSWORD of a container
                 // image.

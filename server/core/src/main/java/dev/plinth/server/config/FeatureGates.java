@@ -75,6 +75,16 @@ public record FeatureGates(Map<Gate, Boolean> given) {
         return new FeatureGates(given);
     }
 
+    FeatureGates without(Gate gate) {
+        if (!isOn(gate)) {
+            return this;
+        }
+        Map<Gate, Boolean> changed = new EnumMap<>(Gate.class);
+        changed.putAll(given);
+        changed.put(gate, false);
+        return new FeatureGates(changed);
+    }
+
     /** Whether the gate is on: by its own value, by that of its stage, or by default. */
     public boolean isOn(Gate gate) {
         Gate group = gate.stage == Stage.ALPHA ? Gate.ALL_ALPHA : Gate.ALL_BETA;

@@ -467,6 +467,11 @@ public final class FlagTable {
                 "Replace the process that runs on the data directory, while it serves. Also works"
                         + " with --config-file.");
         bool(
+                "check",
+                "false",
+                "Check the flags, the files that they name, the data and the peers, change nothing, and exit."
+                        + " Also works beside a running member, and with --config-file.");
+        bool(
                 "strict-storage",
                 "false",
                 "Do not start on storage that can lose acknowledged writes.");

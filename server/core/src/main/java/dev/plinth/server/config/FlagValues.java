@@ -194,6 +194,10 @@ public final class FlagValues {
         return bool("take-over");
     }
 
+    public boolean asksForCheck() {
+        return bool("check");
+    }
+
     public boolean asksForVersion() {
         return bool("version");
     }

@@ -3,6 +3,7 @@ package dev.plinth.server.config;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -97,7 +98,10 @@ public record ServerConfig(
                         /* learnersMax= */ Long.MAX_VALUE,
                         forceNewCluster),
                 raft,
-                storage.with(quotaBytes, forceNewCluster && storage.allowsLostLog()),
+                storage.with(
+                        quotaBytes,
+                        forceNewCluster && storage.allowsLostLog(),
+                        storage.startDefragMegabytes()),
                 requests,
                 log,
                 clients,
@@ -106,7 +110,8 @@ public record ServerConfig(
                         auth.tokenSpec(),
                         auth.tokenTtlNanos(),
                         auth.bcryptCost(),
-                        /* rootPasswordFile= */ null),
+                        /* rootPasswordFile= */ null,
+                        auth.keyFiles()),
                 maintenance,
                 discovery,
                 steward.withoutAutomation(),
@@ -115,6 +120,45 @@ public record ServerConfig(
                 compat,
                 isCompatFixed,
                 gates,
+                flags);
+    }
+
+    public ServerConfig withAuth(AuthConfig newAuth) {
+        return with(storage, newAuth, gates);
+    }
+
+    /**
+     * Returns these settings without the actions that they ask for at the start: a forced new
+     * cluster, the acceptance of a lost log, a defragmentation, and the initial corruption check.
+     */
+    public ServerConfig withoutOneTimeActions() {
+        return with(
+                        storage.withoutOneTimeActions(),
+                        auth,
+                        gates.without(FeatureGates.Gate.INITIAL_CORRUPT_CHECK))
+                .withoutForcedCluster();
+    }
+
+    private ServerConfig with(Storage newStorage, AuthConfig newAuth, FeatureGates newGates) {
+        return new ServerConfig(
+                identity,
+                listeners,
+                cluster,
+                raft,
+                newStorage,
+                requests,
+                log,
+                clients,
+                peers,
+                newAuth,
+                maintenance,
+                discovery,
+                steward,
+                backup,
+                tracing,
+                compat,
+                isCompatFixed,
+                newGates,
                 flags);
     }
 
@@ -205,6 +249,10 @@ public record ServerConfig(
                         List.of(),
                         /* reusePort= */ false,
                         /* reuseAddress= */ false);
+
+        public List<ListenUrl> all() {
+            return Stream.of(peer, client, clientHttp, metrics).flatMap(List::stream).toList();
+        }
     }
 
     /**
@@ -307,7 +355,12 @@ public record ServerConfig(
             String walWritePath,
             long startDefragMegabytes,
             String v2Deprecation) {
-        private Storage with(long newQuotaBytes, boolean newAllowsLostLog) {
+        private Storage withoutOneTimeActions() {
+            return with(quotaBytes, /* newAllowsLostLog= */ false, /* newDefragMegabytes= */ 0);
+        }
+
+        private Storage with(
+                long newQuotaBytes, boolean newAllowsLostLog, long newDefragMegabytes) {
             return new Storage(
                     newQuotaBytes,
                     batchIntervalNanos,
@@ -321,7 +374,7 @@ public record ServerConfig(
                     isStrict,
                     isLockedInMemory,
                     walWritePath,
-                    startDefragMegabytes,
+                    newDefragMegabytes,
                     v2Deprecation);
         }
     }

@@ -50,6 +50,7 @@ final class PostHandshakeCheck extends ChannelInboundHandlerAdapter {
      *     JDK's TLS engine instead of BoringSSL
      * @param lookups runs DNS lookups
      * @param warningLimiter limits the rate of log lines about rejections
+     * @param counts is told how each handshake has ended
      */
     record Rules(
             String endpoint,
@@ -58,6 +59,7 @@ final class PostHandshakeCheck extends ChannelInboundHandlerAdapter {
             EngineFallbacks fallbacks,
             Executor lookups,
             LogRateLimiter warningLimiter,
+            HandshakeCounts counts,
             Log log) {}
 
     static final AttributeKey<RemoteIdentity> IDENTITY =
@@ -97,6 +99,9 @@ final class PostHandshakeCheck extends ChannelInboundHandlerAdapter {
                                                 host(ctx.channel()),
                                                 tls.engine(),
                                                 handshake.cause());
+                if (!getsJdkEngineNextTime && !isEndOfInput(handshake.cause())) {
+                    rules.counts().recordFailure(HandshakeErrors.ofHandshake(handshake.cause()));
+                }
                 reject(ctx, handshake.cause());
                 ctx.fireUserEventTriggered(event);
             }
@@ -184,6 +189,7 @@ final class PostHandshakeCheck extends ChannelInboundHandlerAdapter {
      */
     private void accept(ChannelHandlerContext ctx, SslHandshakeCompletionEvent handshake) {
         isAccepted = true;
+        rules.counts().recordAccepted(ctx.channel());
         ctx.fireUserEventTriggered(handshake);
         boolean hasBufferedData = !bufferedData.isEmpty();
         while (!bufferedData.isEmpty()) {

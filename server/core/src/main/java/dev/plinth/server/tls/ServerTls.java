@@ -103,6 +103,7 @@ public final class ServerTls {
                         tlsContext.fallbacks(),
                         lookups,
                         new LogRateLimiter(clock),
+                        new HandshakeCounts(),
                         log),
                 /* isOptional= */ false);
     }
@@ -129,6 +130,10 @@ public final class ServerTls {
             addTlsHandlers(connection);
             addHandlersAfterTls.run();
         }
+    }
+
+    public HandshakeCounts.Snapshot handshakes() {
+        return rules.counts().snapshot();
     }
 
     /** The certificate, CAs and settings of this listener. */

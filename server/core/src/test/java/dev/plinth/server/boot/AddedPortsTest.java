@@ -10,12 +10,11 @@ import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.testing.QuietLog;
+import dev.plinth.server.tls.ListenerSecurity;
 import io.netty.util.concurrent.SingleThreadEventExecutor;
 import java.net.InetAddress;
 import java.net.ServerSocket;
-import java.time.InstantSource;
 import java.util.List;
-import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
@@ -37,8 +36,7 @@ class AddedPortsTest {
                             loops,
                             new BoundPorts(
                                     config.listeners(), loops, new SocketTable(QuietLog.create())),
-                            InstantSource.system(),
-                            new Random(1),
+                            new ListenerSecurity(/* client= */ null, /* metrics= */ null),
                             QuietLog.create());
             FutureTask<AutoCloseable> opening =
                     new FutureTask<>(() ->

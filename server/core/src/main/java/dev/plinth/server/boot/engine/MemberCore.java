@@ -408,7 +408,7 @@ public record MemberCore(
         return new AuthStore(
                 engine.backend().get(),
                 TokenIssuers.newIssuer(
-                        config.auth().tokenSpec(),
+                        config.auth(),
                         policy,
                         () -> new SimpleTokens(ttlNanos, clock, random),
                         clock,

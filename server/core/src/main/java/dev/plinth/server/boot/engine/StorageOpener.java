@@ -141,7 +141,8 @@ public final class StorageOpener {
                     new V2DataGuard(config.storage().v2Deprecation(), log),
                     disk,
                     dir.snap(),
-                    openedLog);
+                    openedLog.snapshotIndex(),
+                    openedLog.entries());
         } else {
             checks.requireNoAppliedEntries(dir.wal());
             openedLog =

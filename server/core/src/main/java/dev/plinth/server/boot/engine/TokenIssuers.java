@@ -1,5 +1,6 @@
 package dev.plinth.server.boot.engine;
 
+import dev.plinth.server.config.AuthConfig;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.pem.CredentialFiles;
@@ -14,6 +15,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.function.Supplier;
 
 /** Creates the issuer of the kind of authentication token that {@code --auth-token} asks for. */
@@ -22,19 +25,56 @@ public final class TokenIssuers {
 
     private TokenIssuers() {}
 
-    /** Fails if a start would fail because of {@code --auth-token}. */
-    public static void check(String flag, Clock clock, Log log) throws StartException {
-        var _ = newIssuer(flag, StorePolicy.MAIN, NoTokens::new, clock, log);
+    /**
+     * Checks {@code --auth-token}, and returns the settings with the content of its key files. So
+     * all stores of the process use the keys that it has started with.
+     */
+    public static AuthConfig readKeys(AuthConfig auth, Clock clock) throws StartException {
+        Map<String, byte[]> keyFiles = new HashMap<>();
+        JwtOptions.KeyFileReader recording =
+                path -> {
+                    byte[] content = readKeyFile(path);
+                    keyFiles.put(path, content);
+                    return content;
+                };
+        // The member's start logs the warnings.
+        var _ =
+                newIssuer(
+                        auth.tokenSpec(),
+                        recording,
+                        StorePolicy.MAIN,
+                        NoTokens::new,
+                        clock,
+                        Log.silent());
+        return auth.withKeyFiles(keyFiles);
     }
 
     /**
      * Creates the tokens' issuer.
      *
-     * @param flag type of token, then its options: {@code jwt,sign-method=RS256,ttl=10m}
      * @param simple creates the issuer for type {@code simple}
      */
     static Tokens newIssuer(
+            AuthConfig auth,
+            StorePolicy policy,
+            Supplier<? extends Tokens> simple,
+            Clock clock,
+            Log log)
+            throws StartException {
+        JwtOptions.KeyFileReader keys =
+                path -> {
+                    byte[] content = auth.keyFiles().get(path);
+                    return content != null ? content : readKeyFile(path);
+                };
+        return newIssuer(auth.tokenSpec(), keys, policy, simple, clock, log);
+    }
+
+    /**
+     * @param flag type of token, then its options: {@code jwt,sign-method=RS256,ttl=10m}
+     */
+    private static Tokens newIssuer(
             String flag,
+            JwtOptions.KeyFileReader keys,
             StorePolicy policy,
             Supplier<? extends Tokens> simple,
             Clock clock,
@@ -58,9 +98,7 @@ public final class TokenIssuers {
                     for (String option : options.unknownOptions()) {
                         warnings.warn("unknown JWT options", "option", option);
                     }
-                    JwtTokens tokens =
-                            options.createTokens(
-                                    TokenIssuers::readKeyFile, TokenIssuers::parseNanos, clock);
+                    JwtTokens tokens = options.createTokens(keys, TokenIssuers::parseNanos, clock);
                     yield policy.scope(tokens);
                 }
                 case "" -> new NoTokens();

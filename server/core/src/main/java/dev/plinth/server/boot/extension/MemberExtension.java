@@ -1,5 +1,6 @@
 package dev.plinth.server.boot.extension;
 
+import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -12,6 +13,13 @@ import org.jspecify.annotations.Nullable;
  * one after the other, and they share the extension.
  */
 public interface MemberExtension {
+    /**
+     * Called once in a process, before anything is stopped or written. Reads and checks all that
+     * the flags name, and keeps it for every member of this process. It must change nothing, and
+     * wait for no other machine.
+     */
+    default void check(ServerConfig config) throws StartException {}
+
     /**
      * Called before any file is opened. This may block for as long as it takes.
      *
@@ -70,6 +78,11 @@ public interface MemberExtension {
         return 0;
     }
 
+    /** The states of the stores that this extension adds. Any thread, from {@link #start} on. */
+    default StoreStates storeStates() {
+        return StoreStates.NONE;
+    }
+
     /**
      * Called when the member must give up its leadership. Any thread; it must not block.
      *
@@ -101,4 +114,7 @@ public interface MemberExtension {
      * must not touch the store, and may wait only briefly.
      */
     default void halting() {}
+
+    /** Frees what is kept for later members, when none will start. An ending process skips this. */
+    default void release() {}
 }

@@ -260,7 +260,8 @@ public final class Lifecycle {
         halt();
     }
 
-    private void halt() {
+    /** Ends the process at once, as after a crash. The caller has logged the reason. */
+    public void halt() {
         if (haltEmbedded == null) {
             ProcessExit.halt(log, FAILURE_EXIT_CODE, beforeHalt);
         } else {

@@ -34,7 +34,9 @@ public final class ListenAddresses {
      */
     public static void checkBindable(List<ListenUrl> urls, boolean sharesPorts)
             throws StartException {
-        Set<InetSocketAddress> seen = new HashSet<>();
+        if (!sharesPorts) {
+            requireDistinct(urls);
+        }
         for (ListenUrl url : urls) {
             if (url.isUnix()) {
                 continue;
@@ -44,11 +46,21 @@ public final class ListenAddresses {
                 if (sharesPorts) {
                     socket.setOption(StandardSocketOptions.SO_REUSEPORT, true);
                 }
-                InetSocketAddress address = address(url);
-                if (!sharesPorts && url.port() != 0 && !seen.add(address)) {
+                socket.bind(address(url));
+            } catch (IOException e) {
+                throw new StartException(bindErrorMessage(url, e), e);
+            }
+        }
+    }
+
+    /** Throws if two URLs have the same TCP address. */
+    public static void requireDistinct(List<ListenUrl> urls) throws StartException {
+        Set<InetSocketAddress> seen = new HashSet<>();
+        for (ListenUrl url : urls) {
+            try {
+                if (!url.isUnix() && url.port() != 0 && !seen.add(address(url))) {
                     throw new BindException("address already in use");
                 }
-                socket.bind(address);
             } catch (IOException e) {
                 throw new StartException(bindErrorMessage(url, e), e);
             }

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.plinth.server.config.LogRotation;
 import dev.plinth.server.config.PathEncoding;
 import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.files.WriteAccess;
 import dev.plinth.server.observability.LogLevel;
 import dev.plinth.server.observability.LogSink;
 import dev.plinth.server.observability.RotatingFile;
@@ -84,6 +85,26 @@ public final class LogSetup {
                                 : LogSink.Format.JSON,
                         List.copyOf(targets)));
         SinkLoggerFinder.adoptJavaUtilLogging(level == LogLevel.DEBUG);
+    }
+
+    /**
+     * Checks that the log's files could be written, and sends only warnings and errors to standard
+     * error.
+     */
+    public static void configureForCheck(LogSink sink, ServerConfig.LogConfig config)
+            throws IOException {
+        for (String output : outputs(config)) {
+            boolean isFile =
+                    !List.of("default", "stderr", "stdout", "systemd/journal").contains(output);
+            String obstacle = isFile ? WriteAccess.obstacleForFile(path(output, config)) : null;
+            if (obstacle != null) {
+                throw new IOException("--log-outputs: cannot open " + output + ": " + obstacle);
+            }
+        }
+        configure(
+                sink,
+                new ServerConfig.LogConfig(
+                        "warn", "console", List.of("stderr"), /* rotation= */ null));
     }
 
     /**

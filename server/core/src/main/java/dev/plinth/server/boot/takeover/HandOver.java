@@ -25,12 +25,14 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -99,6 +101,7 @@ public final class HandOver {
     private final CompletableFuture<Void> stopping = new CompletableFuture<>();
     private final Set<TakeOverConnection> connections = new HashSet<>();
 
+    private volatile @Nullable Supplier<ServingState> servingState;
     private volatile @Nullable ListeningSocket listener;
     private volatile @Nullable Successor successor;
     private volatile boolean isComplete;
@@ -117,7 +120,9 @@ public final class HandOver {
      * Begins to listen for a process that wants to take over. Call this last in the member's start.
      * Returns at once.
      */
-    public void memberStarted(OpenedMember member, SocketLoops loops) {
+    public void memberStarted(
+            OpenedMember member, SocketLoops loops, Supplier<ServingState> state) {
+        servingState = state;
         worker.execute(() -> listen(member, loops));
         member.parts().onClose("hand-over", this::stopListening);
     }
@@ -280,15 +285,12 @@ public final class HandOver {
         for (SharedSocket socket : offered.values()) {
             connection.send(TakeOverMessage.socketOffer(socket));
         }
-        connection.send(
-                TakeOverMessage.of(
-                        TakeOverConnection.MEMBER,
-                        "version",
-                        TakeOverConnection.VERSION,
-                        "release",
-                        Build.OWN.version(),
-                        "wal",
-                        TakeOverConnection.directoryId(member.context().dir().wal())));
+        List<Object> fields = new ArrayList<>();
+        fields.addAll(
+                List.of("version", TakeOverConnection.VERSION, "release", Build.OWN.version()));
+        fields.addAll(List.of("wal", TakeOverConnection.directoryId(member.context().dir().wal())));
+        fields.addAll(Served.of(Objects.requireNonNull(servingState).get()).fields());
+        connection.send(TakeOverMessage.of(TakeOverConnection.MEMBER, fields.toArray()));
         connection.receive().requireVerb(TakeOverConnection.DESCRIPTORS);
         for (Map.Entry<ListeningSocket, SharedSocket> each : offered.entrySet()) {
             connection.sendDescriptor(each.getValue().descriptor());

@@ -8,8 +8,10 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -23,8 +25,9 @@ import org.jspecify.annotations.Nullable;
 final class OtherProcess {
     private static final Path PROC = Path.of("/proc");
 
-    /** The state of a listening socket in {@code /proc/net/tcp}. */
+    // The states of sockets in /proc/net/tcp.
     private static final String LISTENING = "0A";
+    private static final String ESTABLISHED = "01";
 
     private final long pid;
     private final Path folder;
@@ -94,20 +97,41 @@ final class OtherProcess {
 
     /** The TCP ports on which the process listens. */
     Set<Integer> listeningPorts() {
-        List<String> targets = descriptors().stream().map(OtherProcess::linkTarget).toList();
         Set<Integer> ports = new HashSet<>();
-        for (String table : List.of("tcp", "tcp6")) {
-            // The columns: sl local_address rem_address st tx:rx tr:when retrnsmt uid timeout inode
-            for (String line : lines(PROC.resolve("self/net").resolve(table))) {
-                String[] words = words(line);
-                if (words.length > 9
-                        && words[3].equals(LISTENING)
-                        && targets.contains("socket:[" + words[9] + "]")) {
-                    ports.add(Integer.parseInt(words[1].substring(words[1].indexOf(':') + 1), 16));
-                }
+        tcpSockets(LISTENING).forEach(words -> ports.add(port(words[1])));
+        return ports;
+    }
+
+    /** The remote address of each established TCP connection to these ports, by its inode. */
+    Map<String, String> connectionsTo(Set<Integer> ports) {
+        Map<String, String> addresses = new HashMap<>();
+        for (String[] words : tcpSockets(ESTABLISHED)) {
+            if (ports.contains(port(words[2]))) {
+                addresses.put(words[9], words[2]);
             }
         }
-        return ports;
+        return addresses;
+    }
+
+    /**
+     * The process's TCP sockets in a state. Each has the columns sl, local_address, rem_address,
+     * st, tx:rx, tr:when, retrnsmt, uid, timeout and inode.
+     */
+    private List<String[]> tcpSockets(String state) {
+        Set<String> targets = new HashSet<>();
+        descriptors().forEach(descriptor -> targets.add(linkTarget(descriptor)));
+        return Stream.of("tcp", "tcp6")
+                .flatMap(table -> lines(PROC.resolve("self/net").resolve(table)).stream())
+                .map(OtherProcess::words)
+                .filter(words ->
+                        words.length > 9
+                                && words[3].equals(state)
+                                && targets.contains("socket:[" + words[9] + "]"))
+                .toList();
+    }
+
+    private static int port(String address) {
+        return Integer.parseInt(address.substring(address.indexOf(':') + 1), 16);
     }
 
     /** The bytes of the process's memory that the kernel cannot take back, unlike cached files. */

@@ -26,12 +26,14 @@ import org.jspecify.annotations.Nullable;
  * @param connection the connection to it; null if it cannot hand over its sockets, for example
  *     because it is etcd
  * @param sockets the listening sockets that it has offered. Closing this record closes them
+ * @param served what it says that it serves; null if its program does not say
  */
 record Predecessor(
         OtherProcess process,
         String program,
         @Nullable TakeOverConnection connection,
-        List<SharedSocket> sockets)
+        List<SharedSocket> sockets,
+        @Nullable Served served)
         implements AutoCloseable {
     private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(30);
 
@@ -89,13 +91,14 @@ record Predecessor(
                             TakeOverConnection.ownerOf(dir.root()),
                             OtherProcess.ownUser())) {
                 requirePermittedUser(dir, peer.uid());
-                String release = greet(connection, dir, sockets);
+                TakeOverMessage member = greet(connection, dir, sockets);
                 found =
                         new Predecessor(
                                 new OtherProcess(peer.pid()),
-                                "Plinth " + release,
+                                "Plinth " + member.text("release"),
                                 connection,
-                                sockets);
+                                sockets,
+                                Served.read(member));
             }
         } finally {
             if (found == null) {
@@ -108,9 +111,9 @@ record Predecessor(
 
     /**
      * Greets the old process, and adds the sockets that it offers to {@code sockets}. Returns its
-     * version of Plinth.
+     * description of the member.
      */
-    private static String greet(
+    private static TakeOverMessage greet(
             TakeOverConnection connection, DataDir dir, List<SharedSocket> sockets)
             throws IOException, StartException {
         connection.send(
@@ -133,7 +136,7 @@ record Predecessor(
         connection.receiveDescriptors(
                 offered.size(),
                 descriptor -> sockets.add(offered.get(sockets.size()).withDescriptor(descriptor)));
-        return next.text("release");
+        return next;
     }
 
     /**
@@ -141,6 +144,25 @@ record Predecessor(
      */
     private static @Nullable Predecessor findByLock(DataDir dir)
             throws IOException, StartException {
+        OtherProcess holder = lockHolder(dir);
+        if (holder == null) {
+            return null;
+        }
+        requirePermittedUser(dir, holder.user());
+        return new Predecessor(
+                holder,
+                holder.name(),
+                /* connection= */ null,
+                new ArrayList<>(),
+                /* served= */ null);
+    }
+
+    /**
+     * Returns the member's process that has locked the database; null if nobody has.
+     *
+     * @throws StartException if the lock's holder is not visible, or does not use this member's log
+     */
+    static @Nullable OtherProcess lockHolder(DataDir dir) throws IOException, StartException {
         OtherProcess holder = OtherProcess.lockHolderOf(dir.database());
         if (holder == null) {
             try (DiskFile database =
@@ -153,12 +175,8 @@ record Predecessor(
                     dir.database()
                             + " is locked by a process that this one cannot see; run this command as the same user and in the same container, or stop that process");
         }
-        boolean usesLog = holder.hasWalOpen(dir.wal());
-        int user = holder.user();
-        if (usesLog && user != -1) {
-            requirePermittedUser(dir, user);
-            return new Predecessor(
-                    holder, holder.name(), /* connection= */ null, new ArrayList<>());
+        if (holder.hasWalOpen(dir.wal()) && holder.user() != -1) {
+            return holder;
         }
         throw new StartException(
                 "process %s (%s) has locked %s, but has no log open in %s; check --wal-dir, or wait if it is starting, stopping or a tool"
@@ -175,8 +193,11 @@ record Predecessor(
         }
     }
 
-    /** The TCP ports on which the old process listens. */
-    Set<Integer> ports() {
+    RunningProcess asRunning() {
+        return new RunningProcess(process, ports(), served);
+    }
+
+    private Set<Integer> ports() {
         return connection == null
                 ? process.listeningPorts()
                 : sockets.stream()

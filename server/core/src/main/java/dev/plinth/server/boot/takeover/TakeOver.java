@@ -3,6 +3,7 @@ package dev.plinth.server.boot.takeover;
 import static java.util.Objects.requireNonNull;
 
 import dev.plinth.server.boot.engine.MemberCore;
+import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.boot.process.SystemdNotifier;
 import dev.plinth.server.boot.takeover.InheritedState.ClosedFiles;
 import dev.plinth.server.config.ServerConfig;
@@ -17,14 +18,14 @@ import dev.plinth.walio.io.LockKind;
 import dev.plinth.walio.io.OpenFlag;
 import java.io.EOFException;
 import java.io.IOException;
+import java.net.SocketTimeoutException;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,10 +59,20 @@ public final class TakeOver {
     private static final Duration RETRY_INTERVAL = Duration.ofMillis(200);
 
     /**
-     * How long the new member may take to begin serving before the take-over counts as complete
-     * anyway. A member without a quorum does not serve, whichever process runs it.
+     * How long the old process may take to close its files. Nobody serves meanwhile, so it is then
+     * killed, which is as safe as any crash.
      */
-    private static final long SERVING_WAIT_SECONDS = 2;
+    private static final Duration STOP_LIMIT = Duration.ofSeconds(20);
+
+    /** For tests: overrides {@link #STOP_LIMIT}, in milliseconds. */
+    private static final String STOP_LIMIT_PROPERTY = "plinth.take-over.stop-limit";
+
+    /** Finds what would make the new member fail, while the old process still serves. */
+    @FunctionalInterface
+    public interface Checks {
+        /** Returns what the old process serves, or throws to refuse the take-over. */
+        Served run(RunningProcess old) throws StartException;
+    }
 
     /** Warms up the new process. If it throws, the take-over is refused. */
     @FunctionalInterface
@@ -79,8 +90,13 @@ public final class TakeOver {
      */
     private final @Nullable String mainPid;
 
+    private final Checks checks;
+    private final TakeOverResult result;
     private final Clock clock;
     private final Log log;
+
+    /** What the old process served at the last check; null if no process was ever found. */
+    private @Nullable Served served;
 
     private @Nullable DiskFile directoryLock;
 
@@ -99,7 +115,14 @@ public final class TakeOver {
     /** When the old process was told to stop, for the duration in the log. */
     private long switchNanos;
 
-    public TakeOver(ServerConfig config, Map<String, String> environment, Clock clock, Log log) {
+    public TakeOver(
+            ServerConfig config,
+            Checks checks,
+            Map<String, String> environment,
+            Clock clock,
+            Log log) {
+        this.checks = checks;
+        this.result = new TakeOverResult(environment, log);
         this.config = config;
         this.dir =
                 new DataDir(
@@ -121,6 +144,7 @@ public final class TakeOver {
      * @throws StartException if the take-over is refused, so that the old process keeps running
      */
     public InheritedState run(WarmUpStep warmUp) throws StartException {
+        result.report(TakeOverResult.State.PENDING);
         try {
             lockDirectory();
             OtherProcess process;
@@ -137,7 +161,7 @@ public final class TakeOver {
                         old.program());
                 TakeOverChecks.checkMemory(
                         old.process().unreclaimableBytes(), MemberCore.systemMemoryBytes());
-                checkFilesAndPorts(old);
+                served = checks.run(old.asRunning());
                 process = old.process();
                 rememberIfListening(old);
             }
@@ -191,13 +215,14 @@ public final class TakeOver {
 
     private InheritedState noPredecessor() {
         log.info("take-over: no process has the data open; starting as usual");
+        result.report(TakeOverResult.State.COMPLETE);
         unlockDirectory();
         return InheritedState.none(log);
     }
 
-    private void checkFilesAndPorts(Predecessor old) throws StartException {
-        TakeOverChecks.checkFiles(config, dir, clock);
-        TakeOverChecks.checkPorts(config.listeners(), old.ports());
+    /** Whether {@link #run} has found a process that had the member. */
+    public boolean hasFoundProcess() {
+        return served != null;
     }
 
     /**
@@ -221,11 +246,11 @@ public final class TakeOver {
         return checked(Predecessor.find(dir, clock));
     }
 
-    /** Checks the files and ports if there is an old process, and returns that process. */
+    /** Runs the checks if there is an old process, and returns that process. */
     private @Nullable Predecessor checked(@Nullable Predecessor old) throws StartException {
         if (old != null) {
             try {
-                checkFilesAndPorts(old);
+                served = checks.run(old.asRunning());
             } catch (StartException e) {
                 old.close();
                 throw e;
@@ -301,9 +326,29 @@ public final class TakeOver {
             SystemdNotifier.setMainProcess(notifySocket, pid, log);
             throw new StartException("this process may not send SIGTERM to process " + pid);
         }
-        boolean _ = old.process().awaitEnd(Polling.FOR_EVER, clock);
+        if (!old.process().awaitEnd(stopLimit(), clock)) {
+            killHung(old.process());
+            boolean _ = old.process().awaitEnd(Polling.FOR_EVER, clock);
+        }
         reachStep("released", old.process());
         return InheritedState.none(log);
+    }
+
+    private static Duration stopLimit() {
+        return Duration.ofMillis(Long.getLong(STOP_LIMIT_PROPERTY, STOP_LIMIT.toMillis()));
+    }
+
+    private void killHung(OtherProcess old) {
+        // systemd stops the whole service when its main process ends.
+        SystemdNotifier.setMainProcess(notifySocket, ProcessHandle.current().pid(), log);
+        log.warn(
+                old.kill()
+                        ? "take-over: the old process has not stopped in time, and was killed"
+                        : "take-over: may not kill the old process; nobody serves until it stops or ends",
+                "pid",
+                old.pid(),
+                "limit",
+                GoDuration.format(stopLimit().toNanos()));
     }
 
     /**
@@ -331,9 +376,8 @@ public final class TakeOver {
             connection.send(TakeOverMessage.of(TakeOverConnection.PREPARE));
             connection.receive().requireVerb(TakeOverConnection.PREPARED);
             reachStep("prepared", old.process());
-            // From here on the take-over cannot be abandoned, so wait however long the old process
-            // needs to close its files.
-            connection.setTimeout(Polling.FOR_EVER);
+            // From here on the take-over cannot be abandoned.
+            connection.setTimeout(stopLimit());
             for (TakeOverMessage drop : drops) {
                 connection.send(drop);
             }
@@ -363,7 +407,7 @@ public final class TakeOver {
             throws StartException {
         if (closedFiles == null) {
             try {
-                TakeOverMessage released = connection.receive();
+                TakeOverMessage released = receiveOrKill(old, connection);
                 released.requireVerb(TakeOverConnection.RELEASED);
                 closedFiles = new ClosedFiles(released.writePath(), released.closedLog());
                 reachStep("released", old.process());
@@ -374,6 +418,17 @@ public final class TakeOver {
             }
         }
         return closedFiles;
+    }
+
+    private TakeOverMessage receiveOrKill(Predecessor old, TakeOverConnection connection)
+            throws IOException {
+        try {
+            return connection.receive();
+        } catch (SocketTimeoutException _) {
+            killHung(old.process());
+            connection.setTimeout(Polling.FOR_EVER);
+            return connection.receive();
+        }
     }
 
     private ClosedFiles awaitEndAfterDisconnect(Predecessor old) throws StartException {
@@ -389,24 +444,53 @@ public final class TakeOver {
 
     /**
      * Call this when the member has started; it does not block. It lets the old process end once
-     * this member serves, or after {@link #SERVING_WAIT_SECONDS} at the latest. If {@code serving}
-     * fails first, the old process is not told to end.
+     * this member serves what that one did. Otherwise it ends this process, so that the old one
+     * returns.
      */
-    public void memberStarted(CompletableFuture<Void> serving) {
+    public void memberStarted(Supplier<ServingState> state, Lifecycle lifecycle) {
         Predecessor old = replaced;
         replaced = null;
         if (old != null) {
-            var _ =
-                    serving.copy()
-                            .completeOnTimeout(null, SERVING_WAIT_SECONDS, TimeUnit.SECONDS)
-                            .thenRunAsync(
-                                    () -> complete(old),
-                                    task ->
-                                            Thread.ofPlatform()
-                                                    .daemon()
-                                                    .name("take-over")
-                                                    .start(task));
+            Thread.ofPlatform()
+                    .daemon()
+                    .name("take-over")
+                    .start(() -> finish(old, state, lifecycle));
         }
+    }
+
+    private void finish(Predecessor old, Supplier<ServingState> state, Lifecycle lifecycle) {
+        Completion completion =
+                new Completion(
+                        requireNonNull(served),
+                        config.raft().requestTimeoutNanos(),
+                        switchNanos,
+                        clock.monotonicNanos());
+        // If the member stops by itself, the old process notices the end of this one.
+        while (!lifecycle.stopped().isDone()) {
+            switch (completion.judge(state.get(), clock.monotonicNanos())) {
+                case Completion.Verdict.Wait _ -> Polling.pause();
+                case Completion.Verdict.Complete _ -> {
+                    complete(old);
+                    return;
+                }
+                case Completion.Verdict.Failed(String reason) -> {
+                    fail(old, reason, lifecycle);
+                    return;
+                }
+            }
+        }
+    }
+
+    private void fail(Predecessor old, String reason, Lifecycle lifecycle) {
+        if (old.connection() != null && !old.process().isKnownToBeEnding()) {
+            log.fatal("take-over: failed; the old process goes on", "error", reason);
+            // An orderly stop would take longer, and remove the files of Unix sockets.
+            lifecycle.halt();
+        }
+        log.error("take-over: failed, and the old process has ended; going on", "error", reason);
+        old.close();
+        unlockDirectory();
+        result.report(TakeOverResult.State.FAILED);
     }
 
     private void complete(Predecessor old) {
@@ -428,6 +512,7 @@ public final class TakeOver {
                 old.process().pid(),
                 "took",
                 GoDuration.format(tookNanos));
+        result.report(TakeOverResult.State.COMPLETE);
     }
 
     /** Logs a step of the take-over, and pauses there if a test asks for that. */

@@ -52,7 +52,8 @@ import org.jspecify.annotations.Nullable;
  *  started             →    ends
  * </pre>
  *
- * <p>The new process must hold an exclusive {@code flock} of the data directory when it connects.
+ * <p>The message {@code member} may also have the fields of {@link Served}. The new process must
+ * hold an exclusive {@code flock} of the data directory when it connects.
  *
  * <p>If the connection ends before {@code switch}, nothing has changed. If it ends after that and
  * before {@code started}, the old process starts its member again. Both sides ignore unknown

@@ -9,6 +9,7 @@ import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.LocalMember;
+import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.text.GoDuration;
 import java.util.ArrayList;
@@ -102,7 +103,13 @@ public final class CorruptionChecks {
             log.error(REMEDY_WITHOUT_MAJORITY, "revision", own.revision());
         }
         warnOfDifferences("found different hash values from remote peer", own, others);
-        return !vote.isSplit() && !vote.minority().contains(member.memberId());
+        return vote.agreesWith(member.memberId());
+    }
+
+    /** Whether a member would pass the check at its start, given the hashes of one revision. */
+    public static boolean agrees(
+            long memberId, List<ClusterMember> members, List<MemberHash> hashes) {
+        return HashVote.of(members, hashes).agreesWith(memberId);
     }
 
     /** Compares the current keys. Only for the leader or a learner. */

@@ -66,6 +66,11 @@ record HashVote(List<Long> minority, boolean isSplit) {
         return new HashVote(isSplit ? List.of() : contradicted, isSplit);
     }
 
+    /** Whether nothing suggests that this member's keys are wrong. */
+    boolean agreesWith(long memberId) {
+        return !isSplit && !minority.contains(memberId);
+    }
+
     /**
      * Returns the members that have the same compaction as {@code fingerprint}, but a different
      * hash.

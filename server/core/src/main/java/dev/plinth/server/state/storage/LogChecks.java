@@ -159,7 +159,12 @@ public final class LogChecks {
     /** If a newer release has used the directory, this one must not start. */
     public void requireSupportedVersion(ClusterView members, CompatVersion compat)
             throws StartException {
-        String cluster = members.version();
+        requireSupportedVersion(members.version(), storageVersion(), database, compat);
+    }
+
+    static void requireSupportedVersion(
+            @Nullable String cluster, @Nullable String storage, Path database, CompatVersion compat)
+            throws StartException {
         if (cluster != null
                 && Versions.compare(withZeroPatch(cluster), compat.clusterVersion()) > 0) {
             throw new StartException(
@@ -167,7 +172,6 @@ public final class LogChecks {
                                     + " (server %s by --compat-version, cluster %s)")
                             .formatted(compat.majorMinor(), cluster));
         }
-        String storage = storageVersion();
         if (storage != null
                 && Versions.compare(withZeroPatch(storage), compat.clusterVersion()) > 0) {
             throw new StartException(

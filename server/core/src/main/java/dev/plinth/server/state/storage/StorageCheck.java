@@ -13,6 +13,8 @@ import dev.plinth.walio.check.StorageReport;
 import dev.plinth.walio.check.SystemView;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.Map;
 
 /**
  * Checks the file systems and devices that hold the member's directories, and reports the findings
@@ -22,26 +24,13 @@ import java.nio.file.Path;
 public final class StorageCheck {
     private final SystemView system;
     private final Log log;
-    private final Labeled<Gauge> warnings;
-    private final Labeled<Gauge> levels;
 
-    public StorageCheck(SystemView system, Metrics metrics, Log log) {
+    /** The reports by the labels of their folders. */
+    private final Map<String, StorageReport> reports = new LinkedHashMap<>();
+
+    private StorageCheck(SystemView system, Log log) {
         this.system = system;
         this.log = log;
-        warnings =
-                metrics.gauges(
-                        "plinth_storage_warning",
-                        "1 for each finding of the storage check at start; docs/hardware.md"
-                                + " explains them.",
-                        "folder",
-                        "check",
-                        "level");
-        levels =
-                metrics.gauges(
-                        "plinth_storage_level",
-                        "Most serious finding of the storage check at start: 0 none, 1 info, 2 "
-                                + "warning, 3 error.",
-                        "folder");
     }
 
     /**
@@ -49,13 +38,40 @@ public final class StorageCheck {
      *
      * @throws StartException in strict mode, if a finding could cause data loss
      */
-    public void run(ServerConfig config) throws StartException {
+    public static StorageCheck run(SystemView system, ServerConfig config, Log log)
+            throws StartException {
+        StorageCheck result = new StorageCheck(system, log);
         boolean isStrict = config.storage().isStrict();
-        check("data", config.identity().dataDir(), isStrict);
+        result.check("data", config.identity().dataDir(), isStrict);
         Path walDir = config.identity().walDir();
         if (walDir != null) {
-            check("wal", walDir, isStrict);
+            result.check("wal", walDir, isStrict);
         }
+        return result;
+    }
+
+    /** Adds the findings to a member's metrics. */
+    public void register(Metrics metrics) {
+        Labeled<Gauge> warnings =
+                metrics.gauges(
+                        "plinth_storage_warning",
+                        "1 for each finding of the storage check at start; docs/hardware.md"
+                                + " explains them.",
+                        "folder",
+                        "check",
+                        "level");
+        Labeled<Gauge> levels =
+                metrics.gauges(
+                        "plinth_storage_level",
+                        "Most serious finding of the storage check at start: 0 none, 1 info, 2 "
+                                + "warning, 3 error.",
+                        "folder");
+        reports.forEach((folderLabel, report) -> {
+            levels.with(folderLabel).set(report.worst().map(StorageCheck::gaugeValue).orElse(0L));
+            for (Finding finding : report.findings()) {
+                warnings.with(folderLabel, finding.check(), finding.level().word()).set(1);
+            }
+        });
     }
 
     private void check(String folderLabel, Path path, boolean isStrict) throws StartException {
@@ -72,9 +88,8 @@ public final class StorageCheck {
             return;
         }
         log.info("storage", "folder", folderLabel, "found", report.summary());
-        levels.with(folderLabel).set(report.worst().map(StorageCheck::gaugeValue).orElse(0L));
+        reports.put(folderLabel, report);
         for (Finding finding : report.findings()) {
-            warnings.with(folderLabel, finding.check(), finding.level().word()).set(1);
             if (finding.level() != Level.INFO) {
                 log.warn(
                         "storage: " + finding.fact(),

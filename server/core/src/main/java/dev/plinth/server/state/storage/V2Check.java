@@ -10,6 +10,7 @@ import dev.plinth.walio.snap.SnapshotFile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Comparator;
+import java.util.List;
 
 /**
  * Looks for data of the V2 API in a member's files. etcd keeps such data only in its last snapshot
@@ -19,12 +20,17 @@ import java.util.Comparator;
 public final class V2Check {
     private V2Check() {}
 
-    /** Refuses the start if the member would destroy V2 data. */
-    public static void run(V2DataGuard v2Guard, Disk disk, Path snapDir, OpenedLog opened)
+    /**
+     * Refuses the start if the member would destroy V2 data.
+     *
+     * @param entries the log's entries after its last snapshot
+     */
+    public static void run(
+            V2DataGuard v2Guard, Disk disk, Path snapDir, long snapshotIndex, List<Entry> entries)
             throws StartException {
         try {
-            checkLastSnapshot(v2Guard, disk, snapDir, opened.snapshotIndex());
-            for (Entry entry : opened.entries()) {
+            checkLastSnapshot(v2Guard, disk, snapDir, snapshotIndex);
+            for (Entry entry : entries) {
                 if (entry.type() == EntryType.NORMAL && entry.dataLength() > 0) {
                     v2Guard.checkEntry(
                             entry.index(),

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.server.boot.WholeMember;
+import dev.plinth.server.boot.extension.StoreStates;
+import dev.plinth.server.boot.process.Lifecycle;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
@@ -11,6 +13,7 @@ import dev.plinth.server.sockets.FreePorts;
 import dev.plinth.server.sockets.ListeningSocket;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.testing.TestClock;
+import dev.plinth.server.tls.HandshakeCounts;
 import dev.plinth.walio.io.DiskFile;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.LockKind;
@@ -140,6 +143,7 @@ class TakeOverRetryTest {
         AtomicLong nanos = new AtomicLong();
         return new TakeOver(
                 WholeMember.config(flags),
+                _ -> Served.ofOlderProgram(/* hasQuorum= */ true),
                 Map.of(),
                 TestClock.ofNanos(() -> nanos.addAndGet(SECOND)),
                 Log.silent());
@@ -148,7 +152,9 @@ class TakeOverRetryTest {
     private void takeOver() throws Exception {
         TakeOver takeOver = newProcess();
         takeOver.run(_ -> {}).sockets().closeUnclaimed();
-        takeOver.memberStarted(CompletableFuture.completedFuture(null));
+        takeOver.memberStarted(
+                () -> new ServingState(true, true, HandshakeCounts.Snapshot.NONE, StoreStates.NONE),
+                new Lifecycle(Log.silent(), () -> {}, _ -> {}));
         handedOver.get();
     }
 

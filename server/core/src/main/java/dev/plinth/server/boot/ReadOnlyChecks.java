@@ -1,0 +1,125 @@
+package dev.plinth.server.boot;
+
+import dev.plinth.server.boot.formation.NewCluster;
+import dev.plinth.server.boot.process.ListenAddresses;
+import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.files.WriteAccess;
+import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
+import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.state.storage.MarkFile;
+import dev.plinth.server.state.storage.StoredMember;
+import dev.plinth.walio.io.Disk;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds out whether the member could have its ports and use its directories, while another process
+ * may have both. An ordinary start learns that by trying.
+ */
+final class ReadOnlyChecks {
+    private final ServerConfig config;
+    private final Disk disk;
+    private final DataDir dir;
+    private final Log log;
+
+    ReadOnlyChecks(ServerConfig config, Disk disk, Log log) {
+        this.config = config;
+        this.disk = disk;
+        this.dir = CheckedStart.dataDir(config, disk);
+        this.log = log;
+    }
+
+    /**
+     * Checks that the listen URLs can be bound.
+     *
+     * @param usedPorts the ports of the process that has the member now. For these, only the host
+     *     is checked
+     */
+    void checkPorts(Set<Integer> usedPorts) throws StartException {
+        List<ListenUrl> urls = config.listeners().all();
+        if (!config.listeners().reusePort()) {
+            ListenAddresses.requireDistinct(urls);
+        }
+        List<ListenUrl> toBind = new ArrayList<>();
+        for (ListenUrl url : urls) {
+            if (url.isUnix()) {
+                Path folder = Path.of(url.host()).toAbsolutePath().resolveSibling(".");
+                requireNoObstacle("listen unix " + url.address(), folder.resolve("socket.new"));
+            } else if (usedPorts.contains(url.port())) {
+                toBind.add(
+                        new ListenUrl(
+                                url.scheme(),
+                                url.host(),
+                                /* port= */ 0,
+                                url.text(),
+                                /* plain= */ null));
+            } else {
+                toBind.add(url);
+            }
+        }
+        ListenAddresses.checkBindable(toBind, config.listeners().reusePort());
+    }
+
+    private static void requireNoObstacle(String action, Path file) throws StartException {
+        String obstacle = WriteAccess.obstacleForFile(file);
+        if (obstacle != null) {
+            throw new StartException(action + ": " + obstacle);
+        }
+    }
+
+    /** Checks the directories and what they contain. Returns null if they have no known member. */
+    @Nullable StoredMember checkFiles() throws StartException {
+        for (Path folder : List.of(dir.root(), dir.member(), dir.snap(), dir.wal())) {
+            String obstacle = WriteAccess.obstacleForFolder(folder);
+            if (obstacle != null) {
+                throw new StartException("cannot write to " + folder + ": " + obstacle);
+            }
+        }
+        if (dir.hasDatabase()) {
+            requireNoObstacle("cannot open database file (" + dir.database() + ")", dir.database());
+        }
+        if (dir.hasWal()) {
+            return checkData(log);
+        }
+        if (foundsFromFlags()) {
+            var _ = new NewCluster(config).planFromFlags();
+        }
+        return null;
+    }
+
+    private boolean foundsFromFlags() {
+        return !config.cluster().isExisting()
+                && !config.steward().isPod()
+                && !config.discovery().isUsed();
+    }
+
+    /**
+     * Checks the data before an ordinary start, unless this release has had the files before. The
+     * start makes the same checks, but only after it has opened the files for writing.
+     */
+    void checkDataOfOtherProgram() throws StartException {
+        try {
+            if (dir.hasWal() && !MarkFile.ofOrigin(disk, dir).isSet()) {
+                // The start reports files that cannot be read.
+                var _ = checkData(Log.silent());
+            }
+        } catch (IOException e) {
+            throw new StartException("cannot access member directory: " + e.getMessage(), e);
+        }
+    }
+
+    private @Nullable StoredMember checkData(Log warnings) throws StartException {
+        try {
+            return StoredMember.readAndCheck(disk, dir, config);
+        } catch (IOException e) {
+            warnings.warn("cannot check the member's data", "error", e.getMessage());
+            return null;
+        }
+    }
+}
