@@ -21,9 +21,9 @@ check_limits() {
     fail "the limit on threads (TasksMax, pids.max, ulimit -u, LimitNPROC) leaves $tasks; raise it, because Java needs $4"
 }
 
-# Only a JVM can find out whether it may make memory executable, which takes 10 ms. So this asks only under systemd, or
-# with more seccomp filters than process 1, which has those of a container. With such a small heap, the JVM ends right
-# after its own check.
+# Only a JVM can find out whether it may make memory executable, which takes 10 ms. A member always asks, because
+# /proc does not show PR_SET_MDWE. A tool asks only under systemd, or with more seccomp filters than process 1, which has
+# those of a container. With such a small heap, the JVM ends right after its own check.
 check_executable_memory() {
   usual=0
   if [ "$seccomp_filters" != 0 ] && [ -r /proc/1/status ]; then
@@ -34,7 +34,7 @@ check_executable_memory() {
       esac
     done </proc/1/status
   fi
-  [ "$seccomp_filters" -gt "$usual" ] || [ -n "${SYSTEMD_EXEC_PID:-}" ] || return 0
+  [ "$seccomp_filters" -gt "$usual" ] || [ -n "${SYSTEMD_EXEC_PID:-}$is_member" ] || return 0
   capture try_java || true
   case $captured in
     *executable*) fail "Java must make memory executable, which is forbidden here; set MemoryDenyWriteExecute=no" ;;

@@ -4,9 +4,9 @@ import java.security.Provider;
 import java.security.Security;
 
 /**
- * Settings of the JDK's TLS engine that can only be set for the whole process. Plinth's programs
- * apply them before their first use of TLS. Plinth's libraries do not apply them, because the
- * process belongs to another program.
+ * Settings of the JDK's TLS engine and resolver that can only be set for the whole process.
+ * Plinth's programs apply them before their first use of TLS. Plinth's libraries do not apply them,
+ * because the process belongs to another program.
  */
 public final class JdkSettings {
     /**
@@ -16,6 +16,12 @@ public final class JdkSettings {
     static final int CHAIN_BYTES_MAX = 256 << 10;
 
     private static final int CHAIN_LENGTH_MAX = 256;
+
+    private static final String LOOKUP_CACHE_SECONDS = "1";
+    private static final String NEGATIVE_TTL = "networkaddress.cache.negative.ttl";
+
+    /** The value in the JDK's own file of security properties. Any other is the operator's. */
+    private static final String NEGATIVE_TTL_OF_JDK = "10";
 
     /** The system property that records that {@link #apply} has run. */
     private static final String APPLIED = "plinth.tls.ownsProcess";
@@ -33,6 +39,12 @@ public final class JdkSettings {
         setIfAbsent("jdk.tls.maxCertificateChainLength", String.valueOf(CHAIN_LENGTH_MAX));
         // Otherwise the JDK ignores the password in HTTPS_PROXY.
         setIfAbsent("jdk.http.auth.tunneling.disabledSchemes", "");
+        // A member that moves gets a new address. Go caches no lookups, but the JDK would keep the
+        // old address for 30 s, and a failure for 10 s.
+        setIfAbsent("sun.net.inetaddr.ttl", LOOKUP_CACHE_SECONDS);
+        if (NEGATIVE_TTL_OF_JDK.equals(Security.getProperty(NEGATIVE_TTL))) {
+            Security.setProperty(NEGATIVE_TTL, LOOKUP_CACHE_SECONDS);
+        }
         setIfAbsent(APPLIED, "true");
     }
 

@@ -99,6 +99,7 @@ public record Sockets(
                 .channel(tcpChannelType)
                 .option(ChannelOption.TCP_NODELAY, true)
                 .option(ChannelOption.SO_KEEPALIVE, true);
+        TcpKeepAlive.setTimes(tcpChannelType, bootstrap::option);
         if (source != null) {
             bootstrap.localAddress(source, /* inetPort= */ 0);
         }

@@ -13,7 +13,6 @@ import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.Security;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -87,9 +86,6 @@ public final class Pod {
             throw new ConfigException(
                     "--stateful-set needs the token of a service account in " + SERVICE_ACCOUNT);
         }
-        // A pod gets a new address with each start. Java would use the old one for 30 seconds.
-        Security.setProperty("networkaddress.cache.ttl", "1");
-        Security.setProperty("networkaddress.cache.negative.ttl", "1");
         return new Pod(config, api, Thread.ofVirtual().name("stateful-set")::start, log);
     }
 

@@ -68,6 +68,14 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
     }
 
     /**
+     * Whether a call that delays a {@link #drain} waits for the server, and not for its client.
+     * Call this on the event loop.
+     */
+    public boolean awaitsResult() {
+        return connection().awaitsResult();
+    }
+
+    /**
      * Closes a connection abruptly. It bypasses the handlers, which would first send something,
      * such as TLS's closing alert. Any thread may call this.
      */

@@ -107,6 +107,8 @@ abstract sealed class SendQueue permits ServerStream {
     /** Whether the last part has been added. Later ones are dropped. */
     private boolean isComplete;
 
+    private boolean hasHeaders;
+
     /** Whether the event loop knows that there are parts. */
     private boolean isLoopNotified;
 
@@ -150,10 +152,16 @@ abstract sealed class SendQueue permits ServerStream {
     }
 
     synchronized void addHeaders(HeaderBlock block, boolean isLast) {
+        hasHeaders = true;
         if (!isComplete) {
             append(new Headers(block));
             isComplete = isLast;
         }
+    }
+
+    /** Whether any part of the response was added. */
+    synchronized boolean hasResponseBegun() {
+        return hasHeaders || isComplete;
     }
 
     /** Adds the rest of the response. Returns whether the caller must wake the event loop. */

@@ -561,6 +561,15 @@ final class ServerConnection implements Http2FrameReader.Listener {
         return state == State.ENDED;
     }
 
+    boolean awaitsResult() {
+        return streams.all().stream()
+                .anyMatch(stream ->
+                        stream.hasRequestEnded
+                                && !stream.hasResponseBegun()
+                                && stream.listener != null
+                                && stream.listener.delaysDrain(/* isGraceOver= */ true));
+    }
+
     private Stream<StreamListener> listeners() {
         return streams.all().stream().flatMap(stream -> Stream.ofNullable(stream.listener));
     }

@@ -119,7 +119,11 @@ final class WatchHandler implements Call.Handler {
          */
         volatile boolean isQuiet = true;
 
+        /** The revision at which the client would resume the watch, or an earlier one. */
+        volatile long resumeRevision;
+
         Watcher(WatchCreateRequest request, ActiveWatcher description, long chargedBytes) {
+            this.resumeRevision = request.getStartRevision();
             this.chargedBytes = chargedBytes;
             this.description = description;
             this.delivery =
@@ -426,7 +430,11 @@ final class WatchHandler implements Call.Handler {
 
         @Override
         public void created(long watchId, long currentRevision) {
-            watchers.put(watchId, Objects.requireNonNull(newWatcher));
+            Watcher watcher = Objects.requireNonNull(newWatcher);
+            if (watcher.resumeRevision <= 0) {
+                watcher.resumeRevision = currentRevision;
+            }
+            watchers.put(watchId, watcher);
             outbox.offerResponse(
                     currentRevision,
                     WatchResponse.newBuilder().setWatchId(watchId).setCreated(true).build());
@@ -443,6 +451,7 @@ final class WatchHandler implements Call.Handler {
                 eventsSent.add(events.size());
                 observers.reportEvents(watcher.description, events.encodedBytes());
                 watcher.isQuiet = false;
+                watcher.resumeRevision = revision;
                 hasBulk |= events.isBulk();
             }
             return taken;
@@ -511,11 +520,16 @@ final class WatchHandler implements Call.Handler {
          * Sends progress notifications before the connection ends. A client resumes a watch after
          * the last revision that it has heard of. If the watched keys rarely change, that revision
          * is old and may have been compacted, which would force the client to list the keys again.
+         * A watcher that has not asked for notifications gets one only if it could not resume
+         * without.
          */
         @Override
         public void onDraining() {
+            long compacted = context.state().store().compactRevision();
             watchers.forEach((watchId, watcher) -> {
-                if (watcher.wantsProgress && !watcher.delivery.hasEnded) {
+                boolean needsProgress =
+                        watcher.wantsProgress || watcher.resumeRevision <= compacted;
+                if (needsProgress && !watcher.delivery.hasEnded) {
                     hubStream.requestProgress(watchId);
                 }
             });

@@ -34,6 +34,7 @@ final class Http1Response implements HttpResponder {
 
     private final boolean isHeadRequest;
     private boolean keepsAlive;
+    private boolean hasBegun;
     private boolean isComplete;
 
     /**
@@ -65,6 +66,10 @@ final class Http1Response implements HttpResponder {
 
     boolean isComplete() {
         return isComplete;
+    }
+
+    boolean hasBegun() {
+        return hasBegun;
     }
 
     boolean keepsAlive() {
@@ -130,6 +135,7 @@ final class Http1Response implements HttpResponder {
      * the version's default, which is to close in HTTP/1.0 and to keep alive in HTTP/1.1.
      */
     private ByteBuf head(HttpResponseStatus status) {
+        hasBegun = true;
         if (isHttp10 == keepsAlive) {
             headers.set("Connection", keepsAlive ? "keep-alive" : "close");
         }

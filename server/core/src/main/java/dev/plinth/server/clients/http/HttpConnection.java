@@ -200,6 +200,11 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     }
 
     @Override
+    public boolean awaitsResult() {
+        return openResponse != null && bodyEnded && !openResponse.hasBegun();
+    }
+
+    @Override
     public void closeAfterResponse() {
         isLastRequest = true;
         if (openResponse == null && !isClosing) {

@@ -3,6 +3,7 @@ package dev.plinth.server.clients.listener;
 import dev.plinth.server.http2.ConnectionHandler;
 import dev.plinth.walio.io.Clock;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
 import io.netty.channel.EventLoop;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -12,6 +13,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Ends the connections of clients when a new process takes over the member, so that the clients can
@@ -27,13 +30,19 @@ public final class ConnectionDrain {
     private static final long GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
     /**
-     * How long a connection may take to finish its handshake. After a failed handshake, a gRPC
-     * client would pause for a second.
+     * How long to wait for a client that has yet to finish its handshake, send its request or read
+     * its response. Other clients would lose their leases while one downloads a snapshot.
      */
-    private static final long HANDSHAKE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+    private static final long CLIENT_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
-    /** How long running calls may take, before their connections are closed anyway. */
-    private static final long CALL_NANOS = TimeUnit.SECONDS.toNanos(2);
+    /** How long to wait for the result of a call, which may need the disk and a quorum. */
+    private static final long RESULT_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    /**
+     * A connection gets this many more steps when its time is over. An orderly end takes three, and
+     * a busy machine may not have run them in time.
+     */
+    private static final int LAST_STEPS = 3;
 
     private static final long PAUSE_NANOS = 500_000;
 
@@ -45,62 +54,86 @@ public final class ConnectionDrain {
      * @return how many connections were closed abruptly although a call was running
      */
     public static int run(Collection<Channel> connections, Clock clock) {
-        Map<EventLoop, List<Channel>> byLoop =
-                connections.stream()
+        List<Draining> all = connections.stream().map(Draining::new).toList();
+        Map<EventLoop, List<Draining>> byLoop =
+                all.stream()
                         .collect(
                                 Collectors.groupingBy(
-                                        Channel::eventLoop,
+                                        each -> each.channel.eventLoop(),
                                         Collectors.toCollection(ArrayList::new)));
         long begin = clock.monotonicNanos();
         for (long elapsedNanos = 0;
                 !byLoop.isEmpty();
                 elapsedNanos = clock.monotonicNanos() - begin) {
             stepAll(byLoop, elapsedNanos);
-            if (elapsedNanos > CALL_NANOS) {
-                break;
-            }
             LockSupport.parkNanos(PAUSE_NANOS);
         }
-        List<Channel> busy = byLoop.values().stream().flatMap(List::stream).toList();
-        // toList() begins to close all connections before the first one is awaited.
-        busy.stream()
-                .map(ConnectionHandler::closeAbruptly)
-                .toList()
-                .forEach(closing -> closing.awaitUninterruptibly());
-        return busy.size();
+        List<ChannelFuture> cut =
+                all.stream().flatMap(each -> Stream.ofNullable(each.cut)).toList();
+        cut.forEach(ChannelFuture::awaitUninterruptibly);
+        return cut.size();
     }
 
     /** Takes one step for each connection, on its event loop, and removes those that have ended. */
-    private static void stepAll(Map<EventLoop, List<Channel>> byLoop, long elapsedNanos) {
+    private static void stepAll(Map<EventLoop, List<Draining>> byLoop, long elapsedNanos) {
         List<CompletableFuture<?>> steps = new ArrayList<>();
         byLoop.forEach((loop, open) ->
                 steps.add(
                         CompletableFuture.runAsync(
-                                () -> open.removeIf(one -> stepTowardEnd(one, elapsedNanos)),
-                                loop)));
+                                () -> open.removeIf(one -> one.step(elapsedNanos)), loop)));
         steps.forEach(CompletableFuture::join);
         byLoop.values().removeIf(List::isEmpty);
     }
 
-    /**
-     * Takes the next step toward a connection's end, {@code elapsedNanos} after the drain began.
-     * Returns whether it has ended.
-     */
-    private static boolean stepTowardEnd(Channel connection, long elapsedNanos) {
-        if (!connection.isOpen()) {
-            return true;
+    /** One connection. Its times count from the beginning of the drain. */
+    private static final class Draining {
+        final Channel channel;
+
+        /** Null unless the connection was closed although a call was running. */
+        @Nullable ChannelFuture cut;
+
+        private long awaitedResultNanos;
+        private int stepsLeft = LAST_STEPS;
+
+        Draining(Channel channel) {
+            this.channel = channel;
         }
-        ConnectionHandler http2 = connection.pipeline().get(ConnectionHandler.class);
-        if (http2 != null) {
-            return http2.drain(elapsedNanos > GRACE_NANOS);
+
+        /** Takes the next step toward the connection's end, and returns whether it has ended. */
+        boolean step(long elapsedNanos) {
+            if (!channel.isOpen()) {
+                return true;
+            }
+            boolean isGraceOver = elapsedNanos > GRACE_NANOS;
+            boolean awaitsResult;
+            ConnectionHandler http2 = channel.pipeline().get(ConnectionHandler.class);
+            if (http2 != null) {
+                if (http2.drain(isGraceOver)) {
+                    return true;
+                }
+                awaitsResult = http2.awaitsResult();
+            } else if (channel.pipeline().last() instanceof NonGrpcHandlers.Connection http) {
+                if (http.drain(isGraceOver)) {
+                    return true;
+                }
+                awaitsResult = http.awaitsResult();
+            } else {
+                // It has no protocol yet. After a failed handshake, a gRPC client would pause for a
+                // second.
+                if (elapsedNanos > CLIENT_NANOS) {
+                    var _ = channel.close();
+                }
+                return !channel.isOpen() || elapsedNanos > RESULT_NANOS;
+            }
+            if (awaitsResult) {
+                awaitedResultNanos = elapsedNanos;
+            }
+            boolean isLate =
+                    elapsedNanos > RESULT_NANOS || elapsedNanos - awaitedResultNanos > CLIENT_NANOS;
+            if (isLate && --stepsLeft < 0) {
+                cut = ConnectionHandler.closeAbruptly(channel);
+            }
+            return cut != null;
         }
-        if (connection.pipeline().last() instanceof NonGrpcHandlers.Connection http) {
-            return http.drain(elapsedNanos > GRACE_NANOS);
-        }
-        // The connection has no protocol yet, for example because its handshake is still running.
-        if (elapsedNanos > HANDSHAKE_NANOS) {
-            var _ = connection.close();
-        }
-        return !connection.isOpen();
     }
 }

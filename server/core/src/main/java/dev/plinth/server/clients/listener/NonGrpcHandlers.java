@@ -21,6 +21,11 @@ public interface NonGrpcHandlers {
          * @return whether the connection has ended
          */
         boolean drain(boolean isGraceOver);
+
+        /** Whether a whole request has arrived, and its response has not begun. */
+        default boolean awaitsResult() {
+            return false;
+        }
     }
 
     /**

@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.listener;
 
+import dev.plinth.server.outbound.TcpKeepAlive;
 import dev.plinth.server.sockets.ListeningSocket;
 import dev.plinth.walio.io.OptionalCall;
 import io.netty.bootstrap.ServerBootstrap;
@@ -116,6 +117,7 @@ public record SocketLoops(
         bootstrap
                 .childOption(ChannelOption.TCP_NODELAY, true)
                 .childOption(ChannelOption.SO_KEEPALIVE, true);
+        TcpKeepAlive.setTimes(serverChannel, bootstrap::childOption);
         if (isNative() && !isForPeers) {
             bootstrap.childOption(EpollChannelOption.TCP_NOTSENT_LOWAT, UNSENT_BYTES_MAX);
         }

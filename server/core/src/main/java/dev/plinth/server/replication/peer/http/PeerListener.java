@@ -1,5 +1,6 @@
 package dev.plinth.server.replication.peer.http;
 
+import dev.plinth.server.outbound.TcpKeepAlive;
 import dev.plinth.server.sockets.ListeningSocket;
 import dev.plinth.server.threads.FairRecvAllocator;
 import dev.plinth.server.tls.ServerTls;
@@ -82,6 +83,7 @@ public final class PeerListener implements AutoCloseable {
             bootstrap
                     .childOption(ChannelOption.TCP_NODELAY, true)
                     .childOption(ChannelOption.SO_KEEPALIVE, true);
+            TcpKeepAlive.setTimes(kind, bootstrap::childOption);
         }
         options.forEach(bootstrap::option);
         return ListeningSocket.bind(bootstrap, address);
