@@ -214,12 +214,26 @@ public final class ServerProcess implements AutoCloseable {
         awaitLine(text, before, STOP_LIMIT);
     }
 
+    /** Waits until a line contains {@code text}, and returns false if the process ends first. */
+    public boolean logsBeforeExit(String text, Duration limit) {
+        return awaitLineOrExit(text, 0, limit);
+    }
+
     private void awaitLine(String text, int before, Duration limit) {
+        if (!awaitLineOrExit(text, before, limit)) {
+            throw failed("\"" + text + "\" was not logged");
+        }
+    }
+
+    private boolean awaitLineOrExit(String text, int before, Duration limit) {
         long deadline = System.nanoTime() + limit.toNanos();
         synchronized (log) {
             while (log.stream().filter(line -> line.contains(text)).count() <= before) {
                 long left = TimeUnit.NANOSECONDS.toMillis(deadline - System.nanoTime());
-                if (left <= 0 || logEnded) {
+                if (logEnded) {
+                    return false;
+                }
+                if (left <= 0) {
                     throw failed("\"" + text + "\" was not logged");
                 }
                 try {
@@ -230,6 +244,7 @@ public final class ServerProcess implements AutoCloseable {
                 }
             }
         }
+        return true;
     }
 
     /**

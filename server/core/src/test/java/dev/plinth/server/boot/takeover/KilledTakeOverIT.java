@@ -2,6 +2,10 @@ package dev.plinth.server.boot.takeover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.ClusterGrpc;
+import dev.plinth.api.etcdserverpb.MemberAddRequest;
+import dev.plinth.api.etcdserverpb.MemberListRequest;
 import dev.plinth.server.boot.warmup.WarmUp;
 import dev.plinth.server.harness.ClusterNode;
 import dev.plinth.server.harness.ServerProcess;
@@ -74,6 +78,52 @@ class KilledTakeOverIT {
                 assertThat(writer.missingAt(node)).isEmpty();
                 assertThat(writer.staleReads()).isEmpty();
             }
+        }
+    }
+
+    @Test
+    void newProcessKillsAnOldOneThatDoesNotStop() {
+        try (ClusterNode node = ClusterNode.etcd("m", dir);
+                ServerProcess old =
+                        node.start(ClusterNode.cluster(List.of(node)), "new", List.of())
+                                .process()
+                                .awaitReady()) {
+            node.putPatiently(ByteString.copyFromUtf8("key"), ByteString.EMPTY);
+            old.pause();
+            ServerProcess next =
+                    node.follow(
+                            node.startBeside(
+                                    "-Dplinth.take-over.stop-limit=500", "--warm-up=false"));
+            next.awaitStartLine("take-over: complete");
+            assertThat(count(next, "has not stopped in time, and was killed")).isOne();
+            assertThat(node.revision()).isEqualTo(2);
+        }
+    }
+
+    @Test
+    void forcedStartIsNotRepeatedAfterAFailedTakeOver() {
+        try (ClusterNode node = ClusterNode.plinth("m", dir)) {
+            String cluster = ClusterNode.cluster(List.of(node));
+            node.start(cluster, "new", List.of("--warm-up=false")).process().awaitReady().stop();
+            node.start(cluster, "new", List.of("--warm-up=false", "--force-new-cluster"))
+                    .process()
+                    .awaitReady();
+            var members = ClusterGrpc.newBlockingStub(node.channel()).withWaitForReady();
+            var _ = node.revision();
+            var _ =
+                    members.memberAdd(
+                            MemberAddRequest.newBuilder()
+                                    .addPeerURLs("http://127.0.0.1:1")
+                                    .setIsLearner(true)
+                                    .build());
+
+            kill(node, Victim.NEW, "released");
+            var _ = node.revision();
+            node.takeOver();
+
+            assertThat(count(node.process(), "ignoring --force-new-cluster")).isOne();
+            assertThat(members.memberList(MemberListRequest.getDefaultInstance()).getMembersCount())
+                    .isEqualTo(2);
         }
     }
 

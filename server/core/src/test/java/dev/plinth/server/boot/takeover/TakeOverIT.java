@@ -327,9 +327,9 @@ class TakeOverIT {
             }
             assertThat(node.process().log()).noneMatch(line -> line.contains("hand-over:"));
 
-            // Only the open database shows that this version is too low.
+            // The database on the disk may not have the cluster's version yet. Then the start
+            // fails.
             fails(node, "", "3.5", "--compat-version=3.5");
-            node.process().awaitLine("the new process has failed");
             writer.awaitMore(20, LIMIT, "after a failed start");
             node.takeOver();
             writer.stop();

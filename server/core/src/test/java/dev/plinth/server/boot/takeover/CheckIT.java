@@ -1,0 +1,92 @@
+package dev.plinth.server.boot.takeover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.server.harness.ClusterNode;
+import dev.plinth.server.harness.CommandRun;
+import dev.plinth.walio.peers.Launcher;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** {@code plinth server --check} says what would stop a start, and changes nothing. */
+class CheckIT {
+    private static final String PASSED = "the check has found nothing that would stop the member";
+
+    @TempDir Path dir;
+
+    @Test
+    void checkOfANewMemberCreatesNoFile() throws IOException {
+        try (ClusterNode node = ClusterNode.plinth("m", dir)) {
+            CommandRun run =
+                    check(
+                            node,
+                            "--peer-auto-tls",
+                            "--log-outputs=" + dir.resolve("log"),
+                            "--audit-log=" + dir.resolve("audit"),
+                            "--backup-url=file://" + dir.resolve("backup"));
+            assertThat(run.succeeded().stdout()).contains(PASSED);
+            assertFails(check(node, "--name=other"), "couldn't find local name");
+            assertThat(files()).isEmpty();
+        }
+    }
+
+    @Test
+    void checkWorksBesideARunningEtcdAndOnItsFiles() throws IOException {
+        try (ClusterNode node = ClusterNode.etcd("m", dir)) {
+            node.start(ClusterNode.cluster(List.of(node)), "new", List.of()).process().awaitReady();
+            node.putPatiently(ByteString.copyFromUtf8("key"), ByteString.EMPTY);
+
+            CommandRun beside = check(node).succeeded();
+            assertThat(beside.stdout()).contains(PASSED);
+            assertThat(beside.stderr()).doesNotContain("cannot check");
+            Path absent = dir.resolve("absent");
+            assertFails(check(node, "--audit-log=" + absent.resolve("log")), "--audit-log");
+            assertFails(check(node, "--root-password-file=" + absent), absent.toString());
+            assertFails(check(node, "--wal-dir=" + dir), "check --wal-dir");
+            assertThat(node.revision()).isEqualTo(2);
+
+            node.process().stop();
+            Map<Path, String> before = files();
+            assertThat(check(node).succeeded().stdout()).contains(PASSED);
+            assertThat(files()).isEqualTo(before);
+        }
+    }
+
+    private CommandRun check(ClusterNode node, String... flags) {
+        List<String> command = new ArrayList<>();
+        command.addAll(List.of(Launcher.program().toString(), "server", "--check", "--name=m"));
+        command.add("--data-dir=" + dir.resolve("m"));
+        command.add("--listen-client-urls=http://" + node.endpoint());
+        command.add("--advertise-client-urls=http://" + node.endpoint());
+        command.add("--listen-peer-urls=" + node.peerUrl());
+        command.add("--initial-advertise-peer-urls=" + node.peerUrl());
+        command.add("--initial-cluster=" + ClusterNode.cluster(List.of(node)));
+        command.addAll(List.of(flags));
+        return CommandRun.of(command.toArray(String[]::new));
+    }
+
+    private static void assertFails(CommandRun run, String reason) {
+        assertThat(run.exitCode()).as(run.stderr()).isOne();
+        assertThat(run.stderr()).contains(reason);
+    }
+
+    /** The size and the time of the last change of each file and folder. */
+    private Map<Path, String> files() throws IOException {
+        Map<Path, String> found = new TreeMap<>();
+        try (Stream<Path> all = Files.walk(dir)) {
+            for (Path path : all.skip(1).toList()) {
+                found.put(path, Files.size(path) + " " + Files.getLastModifiedTime(path));
+            }
+        }
+        return found;
+    }
+}
