@@ -43,6 +43,7 @@ import java.util.function.Function;
  *     no data; see {@link #gapEndMillis(HistoryChoice, RestoreGoal, Moment)}
  * @param backupSourceFlags the value of {@code --from} and the further flags that read this backup,
  *     for advice in messages
+ * @param mainHistoryId the history ID of the restored main store; empty if it has none
  * @param historiesByKeyspace the histories that the operator has chosen, by the keyspace's name
  */
 public record BackupKeyspaces(
@@ -55,6 +56,7 @@ public record BackupKeyspaces(
         Moment restoredMoment,
         long gapEndMillis,
         String backupSourceFlags,
+        String mainHistoryId,
         Map<String, String> historiesByKeyspace)
         implements KeyspaceSource {
     private static final String FOLDER = "keyspaces";
@@ -80,11 +82,15 @@ public record BackupKeyspaces(
                 restoredMoment,
                 gapEndMillis,
                 backupSourceFlags,
+                /* mainHistoryId= */ "",
                 Map.of());
     }
 
-    /** Returns a copy that takes these histories, which are given by their keyspace's name. */
-    public BackupKeyspaces withHistories(Map<String, String> chosen) {
+    /**
+     * Returns a copy that takes the histories which were written beside a history of the main
+     * store, or those that the operator has chosen.
+     */
+    public BackupKeyspaces withHistories(String mainId, Map<String, String> chosen) {
         return new BackupKeyspaces(
                 disk,
                 clock,
@@ -95,6 +101,7 @@ public record BackupKeyspaces(
                 restoredMoment,
                 gapEndMillis,
                 backupSourceFlags,
+                mainId,
                 chosen);
     }
 
@@ -151,6 +158,7 @@ public record BackupKeyspaces(
             String wanted = historiesByKeyspace.getOrDefault(keyspace.name(), "");
             if (wanted.isEmpty()) {
                 choice.restrictToClusterId(id);
+                choice.preferMainStore(mainHistoryId);
             }
             // The history of an idle keyspace ends with its last change, which may be before the
             // goal.

@@ -122,7 +122,8 @@ record BackupRestore(UtilContext context) {
                         .mapToLong(each -> each.last().revision())
                         .reduce(reached.revision(), Math::max);
         BackupKeyspaces keyspaces =
-                source.keyspaces(context.disk(), reached).withHistories(keyspaceHistories);
+                source.keyspaces(context.disk(), reached)
+                        .withHistories(chosen.history().ownerId(), keyspaceHistories);
         return new SnapshotRestore.RestoredMainStore(
                 new KeyspaceSource.State(
                         BackupKeyspaces.describe(reached), reached.revision(), seenRevision),
@@ -135,6 +136,7 @@ record BackupRestore(UtilContext context) {
         Candidate chosen = source.replayedHistory();
         List<Candidate> histories = laterHistories(source, keyspaces.restoredMoment());
         Set<String> related = new HashSet<>(Set.of(chosen.cluster()));
+        source.histories().descendantsOf(chosen).forEach(each -> related.add(each.cluster()));
         histories.stream()
                 .map(Candidate::cluster)
                 .filter(cluster -> Lineage.isSame(cluster, chosen.cluster()))

@@ -22,13 +22,22 @@ import java.util.TreeMap;
  * keyspaces from the main store's backup, so that it also notices a keyspace whose folder is gone.
  */
 record KeyspaceVerifier(BackupSource source, Console console) {
+    /**
+     * The keyspaces that must have a backup.
+     *
+     * @param clusterIds their cluster IDs, by name
+     * @param mainHistoryId the history ID of the main store that lists them; empty if it is unknown
+     */
+    private record Expected(Map<String, String> clusterIds, String mainHistoryId) {}
+
     /** Reads all objects of each keyspace, and returns the names of those that have a fault. */
     List<String> run() throws IOException {
         List<String> folders = source.archive().keyspaces();
-        Map<String, String> expected = expectedKeyspaces(folders);
+        Expected listed = expectedKeyspaces(folders);
+        Map<String, String> expected = listed.clusterIds();
         List<String> faulty = new ArrayList<>();
         expected.forEach((name, clusterId) -> {
-            List<String> problems = problems(name, clusterId);
+            List<String> problems = problems(name, clusterId, listed.mainHistoryId());
             problems.forEach(
                     problem -> source.warn(SafeText.of("keyspace " + name + ": " + problem)));
             if (!problems.isEmpty()) {
@@ -58,13 +67,15 @@ record KeyspaceVerifier(BackupSource source, Console console) {
      * Returns the keyspaces that must have a backup: their cluster IDs, by name. If the main
      * store's backup cannot be read, it returns the folders' names with empty IDs.
      */
-    private Map<String, String> expectedKeyspaces(List<String> folders) {
+    private Expected expectedKeyspaces(List<String> folders) {
+        String mainHistoryId = "";
         Map<String, String> expected = new TreeMap<>();
         try {
             ClusterRows rows = new ClusterRows();
             HistoryChoice.Candidate newest =
                     source.histories()
                             .choose(/* name= */ "", RestoreGoal.NEWEST, /* warnings= */ _ -> {});
+            mainHistoryId = newest.history().ownerId();
             rows.read(source.archive(), newest.history());
             for (Keyspace each : rows.catalog().keyspaces()) {
                 if (each.state() == Keyspace.State.ACTIVE) {
@@ -79,7 +90,7 @@ record KeyspaceVerifier(BackupSource source, Console console) {
             }
             folders.forEach(name -> expected.put(name, ""));
         }
-        return expected;
+        return new Expected(expected, mainHistoryId);
     }
 
     /**
@@ -88,15 +99,21 @@ record KeyspaceVerifier(BackupSource source, Console console) {
      * @param clusterId tells this keyspace from others that have had the same name; empty to check
      *     the histories of all of them
      */
-    private List<String> problems(String name, String clusterId) {
+    private List<String> problems(String name, String clusterId, String mainHistoryId) {
         List<String> problems = new ArrayList<>();
         try {
             Archive archive = source.archive().ofKeyspace(name);
             HistoryChoice choice = new HistoryChoice(archive);
             if (!clusterId.isEmpty()) {
                 choice.restrictToKeyspace(clusterId);
-                // This throws if the newest state cannot be chosen for a restore.
-                var _ = choice.choose(/* name= */ "", RestoreGoal.NEWEST, /* warnings= */ _ -> {});
+                // This chooses as a restore does, and throws if that would fail.
+                HistoryChoice ofRestore = new HistoryChoice(archive);
+                ofRestore.restrictToKeyspace(clusterId);
+                ofRestore.restrictToClusterId(clusterId);
+                ofRestore.preferMainStore(mainHistoryId);
+                var _ =
+                        ofRestore.choose(
+                                /* name= */ "", RestoreGoal.NEWEST, /* warnings= */ _ -> {});
             }
             for (HistoryChoice.Candidate candidate : choice.named(/* name= */ "")) {
                 ContentCheck check = ContentCheck.of(archive, candidate.history(), source);

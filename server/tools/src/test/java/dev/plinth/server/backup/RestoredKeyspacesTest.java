@@ -232,7 +232,7 @@ class RestoredKeyspacesTest {
         assertThatThrownBy(() -> source.find(shop()))
                 .matches(e -> e instanceof MissingDataException it && it.needsOtherFlags());
         assertThat(
-                        source.withHistories(Map.of("shop", first))
+                        source.withHistories("", Map.of("shop", first))
                                 .find(shop())
                                 .writeTo(folder.resolve("a"))
                                 .revision())
