@@ -26,6 +26,8 @@ import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.boot.engine.StorePolicy;
 import dev.plinth.server.clients.policy.CallQuota;
 import dev.plinth.server.clients.policy.ClientPolicy;
+import dev.plinth.server.clients.policy.LargeCallQuota;
+import dev.plinth.server.clients.policy.MainStorePolicy;
 import dev.plinth.server.clients.policy.WatchLimiter;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.FlagValues;
@@ -299,7 +301,10 @@ class ArchitectureTest {
                 .check(all);
     }
 
-    /** The main store has the defaults, and nothing that applies an entry can ask for a limit. */
+    /**
+     * The main store has only its own few limits, and nothing that applies an entry can ask for a
+     * limit.
+     */
     @Test
     void tenantsLimitsReachNeitherTheMainStoreNorTheApplyPath() {
         classes()
@@ -316,7 +321,9 @@ class ArchitectureTest {
                                         StorePolicy.class,
                                         ClientPolicy.class,
                                         CallQuota.class,
-                                        WatchLimiter.class)))
+                                        WatchLimiter.class,
+                                        MainStorePolicy.class,
+                                        LargeCallQuota.class)))
                 .should()
                 .resideInAPackage("dev.plinth.keyspaces.policy")
                 .check(all);

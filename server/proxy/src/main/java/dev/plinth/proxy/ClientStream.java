@@ -2,6 +2,8 @@ package dev.plinth.proxy;
 
 import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Status;
 import io.grpc.stub.ServerCallStreamObserver;
 import java.util.ArrayList;
@@ -20,6 +22,12 @@ final class ClientStream {
     /** With this many unanswered requests, the proxy stops reading further ones. */
     private static final int PENDING_CREATIONS_MAX = 256;
 
+    /** The heap of a watch without its keys, and how often the proxy may hold those. */
+    private static final int WATCH_BYTES = 1 << 10;
+
+    private static final int KEY_COPIES = 3;
+
+    private final MemoryBudget memory;
     private final ClientIdentity caller;
     private final ServerCallStreamObserver<WatchResponse> client;
     private final Map<Long, ClientWatch> watches = new HashMap<>();
@@ -49,7 +57,11 @@ final class ClientStream {
 
     private boolean isEnded;
 
-    ClientStream(ClientIdentity caller, ServerCallStreamObserver<WatchResponse> client) {
+    ClientStream(
+            ClientIdentity caller,
+            ServerCallStreamObserver<WatchResponse> client,
+            MemoryBudget memory) {
+        this.memory = memory;
         this.caller = caller;
         this.client = client;
     }
@@ -175,10 +187,22 @@ final class ClientStream {
     }
 
     void remove(ClientWatch watch) {
-        watches.remove(watch.id());
+        if (watches.remove(watch.id()) != null) {
+            memory.releaseWatcher(heapBytes(watch));
+        }
         if (awaitingProgress.remove(watch)) {
             respondToProgressRequest();
         }
+    }
+
+    /** Adds a watch, and throws if there is no memory for it. */
+    void add(ClientWatch watch) throws RefusedException {
+        memory.chargeWatcher(heapBytes(watch));
+        watches.put(watch.id(), watch);
+    }
+
+    private static long heapBytes(ClientWatch watch) {
+        return WATCH_BYTES + (long) KEY_COPIES * watch.sharingKey().getSerializedSize();
     }
 
     // ---------------------------------------------------------------- end

@@ -20,6 +20,8 @@ import dev.plinth.server.clients.listener.ClientListener;
 import dev.plinth.server.clients.listener.ListenerOptions;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.config.ListenUrl;
+import dev.plinth.server.memory.MemoryPlan;
+import dev.plinth.server.memory.StoreQuotas;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.observability.ProcessMetrics;
 import dev.plinth.server.outbound.Endpoint;
@@ -43,6 +45,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -83,6 +86,9 @@ record GrpcProxyCommand(ProxyContext context) {
         List<String> endpoints = endpoints(flags);
         // With 0 loops, the transport gets Netty's default number.
         try (ExecutorService background = Executors.newVirtualThreadPerTaskExecutor();
+                ScheduledExecutorService timer =
+                        Executors.newSingleThreadScheduledExecutor(
+                                Thread.ofPlatform().name("timer").daemon().factory());
                 SocketLoops transport = SocketLoops.open(/* loops= */ 0);
                 EventLoops clientLoops = EventLoops.fastest()) {
             ProxyTls tls = ProxyTls.open(flags, listen, background, context.log());
@@ -98,7 +104,10 @@ record GrpcProxyCommand(ProxyContext context) {
                     directory.start(background);
                 }
                 Supplier<List<Member>> proxies = proxyListSupplier(flags, directory);
-                serve(flags, listen, new Parts(tls, cluster, self, proxies, transport, background));
+                serve(
+                        flags,
+                        listen,
+                        new Parts(tls, cluster, self, proxies, transport, background, timer));
             }
         } catch (TlsException | CallFailure | IOException e) {
             throw context.failOnStderr(String.valueOf(e.getMessage()));
@@ -121,7 +130,8 @@ record GrpcProxyCommand(ProxyContext context) {
             EtcdClient self,
             @Nullable Supplier<List<Member>> proxies,
             SocketLoops transport,
-            ExecutorService background) {}
+            ExecutorService background,
+            ScheduledExecutorService timer) {}
 
     private void serve(ParsedFlags flags, HostPort listen, Parts parts)
             throws IOException, InterruptedException {
@@ -134,6 +144,11 @@ record GrpcProxyCommand(ProxyContext context) {
                         parts.cluster().channelWithToken(),
                         new ClientIdentity.Outgoing(),
                         new UpstreamCallInterceptor(sendBytesMax));
+        MemoryPlan plan = MemoryPlan.ofProcess();
+        MemoryBudget memory =
+                new MemoryBudget(
+                        plan.budgetBytes(), plan, /* leaseBytes= */ () -> 0, new StoreQuotas());
+        memory.setTimer(parts.timer());
         KeyNamespace namespace = new KeyNamespace(ByteString.copyFromUtf8(flags.text("namespace")));
         List<ServerServiceDefinition> services =
                 new ProxyServices(
@@ -141,6 +156,7 @@ record GrpcProxyCommand(ProxyContext context) {
                                 namespace,
                                 new ReadOrder(flags.isOn("experimental-serializable-ordering")),
                                 new ProxyMetrics(metrics),
+                                memory,
                                 scheduler(parts.background()))
                         .definitions(parts.proxies());
         if (flags.isOn("experimental-enable-grpc-logging")) {
@@ -148,7 +164,7 @@ record GrpcProxyCommand(ProxyContext context) {
         }
         MethodTable methods =
                 new MethodTable(
-                        ServerCallAdapter.methods(services),
+                        ServerCallAdapter.methods(services, memory),
                         calls::meterFor,
                         Math.max(DEFAULT_REQUEST_BYTES_MAX, sendBytesMax));
         MemberMetricsReader memberMetrics =
@@ -164,7 +180,7 @@ record GrpcProxyCommand(ProxyContext context) {
                                         ? new InetSocketAddress(listen.port())
                                         : address,
                                 parts.transport(),
-                                options(flags),
+                                options(flags, memory),
                                 methods,
                                 parts.tls().forClients(),
                                 pages);
@@ -189,13 +205,13 @@ record GrpcProxyCommand(ProxyContext context) {
                         .execute(what);
     }
 
-    private static ListenerOptions options(ParsedFlags flags) {
+    private static ListenerOptions options(ParsedFlags flags, MemoryBudget memory) {
         return new ListenerOptions(
                 GrpcProxyFlags.limit(flags, "max-concurrent-streams", Integer.MAX_VALUE),
                 flags.nanos("grpc-keepalive-min-time"),
                 flags.nanos("grpc-keepalive-interval"),
                 flags.nanos("grpc-keepalive-timeout"),
-                MemoryBudget.unbounded(),
+                memory,
                 /* identifiesUsersByCertificate= */ false,
                 /* connectionLimit= */ null);
     }

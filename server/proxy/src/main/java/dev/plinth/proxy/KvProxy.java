@@ -15,10 +15,12 @@ import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.api.etcdserverpb.ResponseOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.TxnResponse;
+import dev.plinth.server.state.apply.RequestValidator;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.MethodDescriptor;
 import io.grpc.StatusRuntimeException;
+import io.grpc.protobuf.ProtoUtils;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
@@ -33,6 +35,18 @@ import org.jspecify.annotations.Nullable;
  * revision 0, because it may still have taken effect.
  */
 final class KvProxy extends KVGrpc.KVImplBase {
+    /**
+     * Decodes a response of any depth that a request can cause. Otherwise a deep transaction would
+     * be applied, and its client would get an error.
+     */
+    private static final MethodDescriptor<TxnRequest, TxnResponse> TXN_METHOD =
+            KVGrpc.getTxnMethod().toBuilder()
+                    .setResponseMarshaller(
+                            ProtoUtils.marshallerWithRecursionLimit(
+                                    TxnResponse.getDefaultInstance(),
+                                    RequestValidator.NESTED_MESSAGES_MAX + 1))
+                    .build();
+
     private final Channel cluster;
     private final KeyNamespace namespace;
     private final ReadOrder readOrder;
@@ -110,7 +124,7 @@ final class KvProxy extends KVGrpc.KVImplBase {
     public void txn(TxnRequest request, StreamObserver<TxnResponse> client) {
         String token = ClientIdentity.current().token();
         call(
-                KVGrpc.getTxnMethod(),
+                TXN_METHOD,
                 request,
                 namespace::withPrefix,
                 () -> invalidateBothBranches(request),

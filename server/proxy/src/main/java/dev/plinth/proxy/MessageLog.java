@@ -27,6 +27,9 @@ import java.net.InetSocketAddress;
  * and tokens.
  */
 record MessageLog(Log log) implements ServerInterceptor {
+    /** Of a longer message, the log shows only the size. */
+    private static final int MESSAGE_BYTES_MAX = 64 << 10;
+
     private static final JsonFormat.Printer JSON =
             JsonFormat.printer().omittingInsignificantWhitespace();
 
@@ -85,6 +88,13 @@ record MessageLog(Log log) implements ServerInterceptor {
                 || !(method.getSchemaDescriptor()
                         instanceof ProtoMethodDescriptorSupplier schema)) {
             return "";
+        }
+        int size =
+                message instanceof byte[] bytes
+                        ? bytes.length
+                        : ((Message) message).getSerializedSize();
+        if (size > MESSAGE_BYTES_MAX) {
+            return "... (cut from a message of " + size + " bytes)";
         }
         Descriptors.MethodDescriptor types = schema.getMethodDescriptor();
         try {

@@ -11,6 +11,8 @@ import dev.plinth.api.etcdserverpb.MemberListResponse;
 import dev.plinth.api.etcdserverpb.RangeStreamResponse;
 import dev.plinth.api.v3electionpb.ElectionGrpc;
 import dev.plinth.api.v3lockpb.LockGrpc;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.memory.MemoryPlan;
 import io.grpc.Channel;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.Marshaller;
@@ -56,12 +58,13 @@ final class ProxyServices {
             KeyNamespace namespace,
             ReadOrder readOrder,
             ProxyMetrics metrics,
+            MemoryBudget memory,
             TaskScheduler scheduler) {
         this.cluster = cluster;
         this.namespace = namespace;
         this.readOrder = readOrder;
-        this.cache = new ResponseCache(metrics);
-        this.watches = new WatchProxy(cluster, namespace, metrics, scheduler);
+        this.cache = new ResponseCache(metrics, MemoryPlan.ofProcess().heapBytes());
+        this.watches = new WatchProxy(cluster, namespace, metrics, memory, scheduler);
         this.renewals = new LeaseRenewalProxy(cluster, scheduler);
     }
 

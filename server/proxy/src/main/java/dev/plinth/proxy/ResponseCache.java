@@ -33,6 +33,9 @@ final class ResponseCache {
      */
     private static final long BYTES_MAX = 64L << 20;
 
+    /** A small heap limits the cache further. Decoded responses take more than their size. */
+    private static final int HEAP_DIVISOR = 16;
+
     private static final Comparator<ByteString> ORDER =
             ByteString.unsignedLexicographicalComparator();
 
@@ -46,6 +49,12 @@ final class ResponseCache {
             return new CacheKey(token, request.toBuilder().setSerializable(true).build());
         }
 
+        long bytesWith(RangeResponse response) {
+            return (long) token.length()
+                    + request.getSerializedSize()
+                    + response.getSerializedSize();
+        }
+
         boolean readsOneKey() {
             return request.getRangeEnd().isEmpty();
         }
@@ -56,6 +65,7 @@ final class ResponseCache {
     }
 
     private final ProxyMetrics metrics;
+    private final long bytesMax;
 
     /** The cached responses, the least recently used first. */
     private final Map<CacheKey, RangeResponse> responses =
@@ -78,7 +88,8 @@ final class ResponseCache {
     /** The highest revision of a compaction through this proxy; -1 if there was none. */
     private long compactedRevision = -1;
 
-    ResponseCache(ProxyMetrics metrics) {
+    ResponseCache(ProxyMetrics metrics, long heapBytes) {
+        this.bytesMax = Math.min(BYTES_MAX, heapBytes / HEAP_DIVISOR);
         this.metrics = metrics;
     }
 
@@ -109,12 +120,12 @@ final class ResponseCache {
                 request.getRevision() <= compactedRevision
                         || (cacheKey.readsCurrentRevision()
                                 && response.getHeader().getRevision() < writtenRevision);
-        if (isOld || response.getSerializedSize() > BYTES_MAX) {
+        if (isOld || cacheKey.bytesWith(response) > bytesMax) {
             return;
         }
         remove(cacheKey);
         responses.put(cacheKey, response);
-        bytes += response.getSerializedSize();
+        bytes += cacheKey.bytesWith(response);
         if (cacheKey.readsCurrentRevision()) {
             if (cacheKey.readsOneKey()) {
                 keyReadsByKey.computeIfAbsent(request.getKey(), _ -> new HashSet<>()).add(cacheKey);
@@ -123,7 +134,7 @@ final class ResponseCache {
             }
         }
         metrics.cachedResponses().set(responses.size());
-        while (responses.size() > RESPONSES_MAX || bytes > BYTES_MAX) {
+        while (responses.size() > RESPONSES_MAX || bytes > bytesMax) {
             remove(responses.keySet().iterator().next());
         }
     }
@@ -133,7 +144,7 @@ final class ResponseCache {
         if (response == null) {
             return;
         }
-        bytes -= response.getSerializedSize();
+        bytes -= cacheKey.bytesWith(response);
         metrics.cachedResponses().set(responses.size());
         if (!rangeReads.remove(cacheKey)) {
             keyReadsByKey.computeIfPresent(

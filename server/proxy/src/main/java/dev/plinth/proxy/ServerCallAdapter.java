@@ -2,10 +2,21 @@ package dev.plinth.proxy;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.protobuf.Message;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.OpenCallCharge;
+import dev.plinth.server.clients.call.RequestReader;
+import dev.plinth.server.clients.encoding.ErrorMapping;
+import dev.plinth.server.clients.encoding.RequestDecoder;
+import dev.plinth.server.clients.encoding.RequestItems;
+import dev.plinth.server.clients.policy.CallQuota;
+import dev.plinth.server.clients.policy.LargeCallQuota;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.EncodableMessage;
 import dev.plinth.server.rpc.ServedMethod;
+import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Attributes;
 import io.grpc.Context;
 import io.grpc.Drainable;
@@ -26,25 +37,43 @@ import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Adapts a {@link Call} of Plinth's own transport to a {@link ServerCall}, so that services written
  * for grpc-java can handle it. The services run on the event loop, in a context with the call's
- * deadline. The metadata that they send does not reach the client.
+ * deadline. The metadata that they send does not reach the client. Requests are limited and charged
+ * like those of a member.
  */
-final class ServerCallAdapter<Q, A> extends ServerCall<Q, A> implements Call.Listener {
+final class ServerCallAdapter<Q, A> extends ServerCall<Q, A> {
+    /** A transaction is decoded, copied for a namespace, and gets a decoded response. */
+    private static final int TXN_COPIES = 3;
+
     private final Call call;
+    private final MemoryBudget memory;
+    private final Reader reader;
+
+    /** Null if the method passes its requests on as bytes. */
+    private final @Nullable RequestDecoder<Q> decoder;
+
     private final MethodDescriptor<Q, A> method;
     private final Context.CancellableContext context;
     private ServerCall.Listener<Q> listener = new ServerCall.Listener<>() {};
 
     /**
-     * Whether this class has closed the call because a request was malformed. The service sees that
-     * as a cancellation.
+     * Whether this class has closed the call because it refused a request. The service sees that as
+     * a cancellation.
      */
-    private volatile boolean hadMalformedRequest;
+    private volatile boolean hasRefusedRequest;
 
-    private ServerCallAdapter(Call call, MethodDescriptor<Q, A> method) {
+    private ServerCallAdapter(
+            Call call,
+            MethodDescriptor<Q, A> method,
+            @Nullable RequestDecoder<Q> decoder,
+            MemoryBudget memory) {
+        this.decoder = decoder;
+        this.memory = memory;
+        this.reader = new Reader(call, memory);
         this.call = call;
         this.method = method;
         long nanos = call.nanosLeft();
@@ -59,54 +88,125 @@ final class ServerCallAdapter<Q, A> extends ServerCall<Q, A> implements Call.Lis
     }
 
     /** Returns the methods of the services, in the form in which the transport serves them. */
-    static List<ServedMethod> methods(List<ServerServiceDefinition> services) {
+    static List<ServedMethod> methods(List<ServerServiceDefinition> services, MemoryBudget memory) {
+        CallQuota quota = new LargeCallQuota(memory);
         return services.stream()
                 .flatMap(service -> service.getMethods().stream())
-                .map(method ->
-                        new ServedMethod(method.getMethodDescriptor(), call -> start(call, method)))
+                .map(method -> OpenCallCharge.wrapLarge(served(method, memory), quota))
                 .toList();
     }
 
-    private static <Q, A> Call.Listener start(Call call, ServerMethodDefinition<Q, A> method) {
-        ServerCallAdapter<Q, A> adapter =
-                new ServerCallAdapter<>(call, method.getMethodDescriptor());
-        Metadata headers = ClientIdentity.metadata(call.headers());
-        adapter.context.run(
-                () -> adapter.listener = method.getServerCallHandler().startCall(adapter, headers));
-        return adapter;
+    private static <Q, A> ServedMethod served(
+            ServerMethodDefinition<Q, A> method, MemoryBudget memory) {
+        MethodDescriptor<Q, A> descriptor = method.getMethodDescriptor();
+        RequestDecoder<Q> decoder = decoderOf(descriptor);
+        return new ServedMethod(
+                descriptor,
+                call -> {
+                    ServerCallAdapter<Q, A> adapter =
+                            new ServerCallAdapter<>(call, descriptor, decoder, memory);
+                    Metadata headers = ClientIdentity.metadata(call.headers());
+                    adapter.context.run(() ->
+                            adapter.listener =
+                                    method.getServerCallHandler().startCall(adapter, headers));
+                    return adapter.reader;
+                });
     }
 
-    @Override
-    public void onMessage(byte[] array, int offset, int length) {
-        Q request;
-        try {
-            request = method.parseRequest(new ByteArrayInputStream(array, offset, length));
-        } catch (StatusRuntimeException malformed) {
-            hadMalformedRequest = true;
-            call.close(malformed.getStatus());
-            return;
+    @SuppressWarnings("unchecked") // A method with a prototype has protobuf messages as requests.
+    private static <Q> @Nullable RequestDecoder<Q> decoderOf(MethodDescriptor<Q, ?> method) {
+        return method.getRequestMarshaller() instanceof MethodDescriptor.PrototypeMarshaller
+                ? (RequestDecoder<Q>) RequestDecoder.of((MethodDescriptor<Message, ?>) method)
+                : null;
+    }
+
+    /** Receives and charges the requests, and passes the call's events on to the service. */
+    private final class Reader extends RequestReader {
+        private boolean hasRequest;
+
+        Reader(Call call, MemoryBudget memory) {
+            super(call, memory);
         }
-        context.run(() -> listener.onMessage(request));
-    }
 
-    @Override
-    public void onHalfClose() {
-        context.run(listener::onHalfClose);
-    }
+        /** Other calls may last for long, as a lock's does, and then must not make these wait. */
+        @Override
+        protected boolean waitsForMemory() {
+            return method.getType() == MethodDescriptor.MethodType.UNARY
+                    && KVGrpc.SERVICE_NAME.equals(method.getServiceName());
+        }
 
-    @Override
-    public void onReady() {
-        context.run(listener::onReady);
-    }
+        @Override
+        protected void received(byte[] array, int offset, int length) {
+            if (hasRequest && method.getType().clientSendsOneMessage()) {
+                fail(Status.INTERNAL.withDescription("Too many requests"));
+                return;
+            }
+            hasRequest = true;
+            Q request;
+            try {
+                request = decode(array, offset, length);
+            } catch (StatusRuntimeException malformed) {
+                fail(malformed.getStatus());
+                return;
+            } catch (RefusedException refused) {
+                refuse(refused);
+                return;
+            }
+            context.run(() -> listener.onMessage(request));
+            if (!method.getType().clientSendsOneMessage()) {
+                // A stream charges what it keeps of its requests itself.
+                permit.releaseUncovered();
+            }
+        }
 
-    @Override
-    public void onEnded() {
-        try (context) {
-            if (isCancelled()) {
-                var _ = context.cancel(Status.CANCELLED.asRuntimeException());
-                context.run(listener::onCancel);
-            } else {
-                context.run(listener::onComplete);
+        private Q decode(byte[] array, int offset, int length) throws RefusedException {
+            if (decoder == null) {
+                return method.parseRequest(new ByteArrayInputStream(array, offset, length));
+            }
+            if (method.getFullMethodName().equals(KVGrpc.getTxnMethod().getFullMethodName())) {
+                int items = RequestItems.countInTxn(array, offset, length, memory.txnItemsMax());
+                permit.chargeDecoded((long) TXN_COPIES * RequestItems.DECODED_BYTES * items);
+            }
+            return decoder.decodeAsCopy(array, offset, length);
+        }
+
+        @Override
+        protected void resume() {
+            throw new IllegalStateException(
+                    "the proxy has no scheduler for which a call could wait");
+        }
+
+        @Override
+        public void fail(Status status) {
+            hasRefusedRequest = true;
+            call.close(status);
+        }
+
+        @Override
+        public void refuse(RefusedException reason) {
+            fail(ErrorMapping.status(reason));
+        }
+
+        @Override
+        public void onHalfClose() {
+            markRequestComplete();
+            context.run(listener::onHalfClose);
+        }
+
+        @Override
+        public void onReady() {
+            context.run(listener::onReady);
+        }
+
+        @Override
+        public void closed() {
+            try (context) {
+                if (isCancelled()) {
+                    var _ = context.cancel(Status.CANCELLED.asRuntimeException());
+                    context.run(listener::onCancel);
+                } else {
+                    context.run(listener::onComplete);
+                }
             }
         }
     }
@@ -142,7 +242,7 @@ final class ServerCallAdapter<Q, A> extends ServerCall<Q, A> implements Call.Lis
 
     @Override
     public boolean isCancelled() {
-        return hadMalformedRequest || call.isCancelled();
+        return hasRefusedRequest || call.isCancelled();
     }
 
     @Override

@@ -5,7 +5,10 @@ import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Channel;
 import io.grpc.Status;
 import io.grpc.stub.ServerCallStreamObserver;
@@ -59,6 +62,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     private final Channel cluster;
     private final KeyNamespace namespace;
     private final ProxyMetrics metrics;
+    private final MemoryBudget memory;
     private final TaskScheduler scheduler;
 
     /**
@@ -79,7 +83,9 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
             Channel cluster,
             KeyNamespace namespace,
             ProxyMetrics metrics,
+            MemoryBudget memory,
             TaskScheduler scheduler) {
+        this.memory = memory;
         this.cluster = cluster;
         this.namespace = namespace;
         this.metrics = metrics;
@@ -92,7 +98,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     public StreamObserver<WatchRequest> watch(StreamObserver<WatchResponse> responses) {
         ServerCallStreamObserver<WatchResponse> client =
                 (ServerCallStreamObserver<WatchResponse>) responses;
-        ClientStream stream = new ClientStream(ClientIdentity.current(), client);
+        ClientStream stream = new ClientStream(ClientIdentity.current(), client, memory);
         client.disableAutoRequest();
         client.setOnReadyThreshold(WAITING_BYTES_MAX);
         client.setOnReadyHandler(() -> onReady(stream));
@@ -153,20 +159,29 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     private void create(ClientStream stream, WatchCreateRequest request) {
         long id = stream.idFor(request.getWatchId());
         if (id == NO_ID) {
-            stream.send(
-                    WatchResponse.newBuilder()
-                            .setHeader(latestHeader)
-                            .setWatchId(NO_ID)
-                            .setCreated(true)
-                            .setCanceled(true)
-                            .setCancelReason("mvcc: duplicate watch ID provided on the WatchStream")
-                            .build());
+            refuseCreation(stream, "mvcc: duplicate watch ID provided on the WatchStream");
             return;
         }
         ClientWatch watch = new ClientWatch(stream, id, request);
-        stream.watches().put(id, watch);
+        try {
+            stream.add(watch);
+        } catch (RefusedException refused) {
+            refuseCreation(stream, ErrorMapping.goClientText(refused));
+            return;
+        }
         stream.creationRequested();
         startSeparateWatch(watch, upstream(stream.caller()));
+    }
+
+    private void refuseCreation(ClientStream stream, String reason) {
+        stream.send(
+                WatchResponse.newBuilder()
+                        .setHeader(latestHeader)
+                        .setWatchId(NO_ID)
+                        .setCreated(true)
+                        .setCanceled(true)
+                        .setCancelReason(reason)
+                        .build());
     }
 
     private void cancel(ClientWatch watch) {

@@ -8,10 +8,13 @@ import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.server.observability.Metrics;
+import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class ResponseCacheTest {
-    private final ResponseCache cache = new ResponseCache(new ProxyMetrics(new Metrics()));
+    private final ResponseCache cache =
+            new ResponseCache(new ProxyMetrics(new Metrics()), /* heapBytes= */ 16 << 20);
 
     private static ByteString bytes(String text) {
         return ByteString.copyFromUtf8(text);
@@ -82,5 +85,20 @@ class ResponseCacheTest {
         }
         assertThat(holds("k0", "")).isFalse();
         assertThat(holds("k1", "")).isTrue();
+    }
+
+    @Test
+    void longRequestsCountTowardsTheSize() {
+        RangeRequest.Builder read = RangeRequest.newBuilder();
+        List<RangeRequest> reads =
+                Stream.of("a", "b")
+                        .map(key ->
+                                read.setKey(ByteString.copyFromUtf8(key.repeat(600_000))).build())
+                        .toList();
+
+        reads.forEach(request -> cache.add("", request, RangeResponse.getDefaultInstance()));
+
+        assertThat(cache.get("", reads.getFirst())).isNull();
+        assertThat(cache.get("", reads.getLast())).isNotNull();
     }
 }

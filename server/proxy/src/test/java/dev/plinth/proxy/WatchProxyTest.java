@@ -8,6 +8,7 @@ import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.proxy.PlayedWatches.Line;
+import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.observability.ExpositionFormat;
 import dev.plinth.server.observability.Metrics;
 import io.grpc.Server;
@@ -37,6 +38,7 @@ class WatchProxyTest {
                                 wires.cluster(cluster),
                                 new KeyNamespace(ByteString.EMPTY),
                                 new ProxyMetrics(metrics),
+                                MemoryBudget.unbounded(),
                                 wires.scheduler()));
     }
 
@@ -322,6 +324,7 @@ class WatchProxyTest {
                         wires.client(wires.start("other cluster", cluster), ""),
                         new KeyNamespace(ByteString.EMPTY),
                         new ProxyMetrics(new Metrics()),
+                        MemoryBudget.unbounded(),
                         wires.scheduler());
         List<StreamObserver<WatchRequest>> streams = new ArrayList<>();
         WatchGrpc.WatchImplBase recording =

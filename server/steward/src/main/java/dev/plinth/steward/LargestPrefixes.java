@@ -1,11 +1,12 @@
 package dev.plinth.steward;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.usage.PrefixLevels;
 import dev.plinth.mvcc.usage.PrefixUsage;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.steward.survey.DatabaseSpace;
-import java.util.Arrays;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
@@ -34,7 +35,9 @@ final class LargestPrefixes {
         return String.format(
                 Locale.ROOT,
                 "\"%s\": %s in %d %s, %s of history",
-                SafeText.of(Arrays.copyOf(prefix, Math.min(prefix.length, SHOWN_PREFIX_BYTES_MAX))),
+                SafeText.of(
+                        SafeText.cutName(new String(prefix, ISO_8859_1), SHOWN_PREFIX_BYTES_MAX)
+                                .getBytes(ISO_8859_1)),
                 DatabaseSpace.mebibytes(usage.liveBytes()),
                 usage.keys(),
                 usage.keys() == 1 ? "key" : "keys",

@@ -19,6 +19,14 @@ final class AuditLineBuilder {
     /** How many bytes of each key or text the line of a failed call may show. */
     static final int FAILED_CALL_TEXT_BYTES_MAX = 512;
 
+    /**
+     * How many bytes of each key or text any other line may show, and from how many characters on
+     * it lists no further keys. A line must fit into the queue, or it would be lost as a whole.
+     */
+    static final int TEXT_BYTES_MAX = 32 << 10;
+
+    static final int KEYS_CHARS_MAX = 1 << 20;
+
     private final StringBuilder line = new StringBuilder(256).append('{');
     private final StringBuilder keys = new StringBuilder();
 
@@ -59,7 +67,7 @@ final class AuditLineBuilder {
 
     /** Adds a key, or a range if there is an end, to the list at the end of the line. */
     void key(String operation, ByteString key, ByteString end) {
-        if (isFailedCall && keyCount == FAILED_CALL_KEYS_MAX) {
+        if ((isFailedCall && keyCount == FAILED_CALL_KEYS_MAX) || keys.length() > KEYS_CHARS_MAX) {
             isTruncated = true;
             return;
         }
@@ -92,9 +100,10 @@ final class AuditLineBuilder {
     }
 
     private void appendJsonString(StringBuilder out, ByteString bytes) {
-        boolean isLong = isFailedCall && bytes.size() > FAILED_CALL_TEXT_BYTES_MAX;
+        int bytesMax = isFailedCall ? FAILED_CALL_TEXT_BYTES_MAX : TEXT_BYTES_MAX;
+        boolean isLong = bytes.size() > bytesMax;
         isTruncated |= isLong;
-        ByteString shown = isLong ? bytes.substring(0, FAILED_CALL_TEXT_BYTES_MAX) : bytes;
+        ByteString shown = isLong ? bytes.substring(0, bytesMax) : bytes;
         JsonStrings.appendAsGo(out, SafeText.of(shown.toByteArray()));
     }
 }

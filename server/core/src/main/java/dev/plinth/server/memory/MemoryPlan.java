@@ -60,6 +60,9 @@ public record MemoryPlan(long heapBytes) {
      */
     static final long BYTES_PER_CONNECTION = 10 << 10;
 
+    /** What applying one operation may take: its decoded form, its changes and its result. */
+    private static final long HEAP_BYTES_PER_TXN_ITEM = 1 << 10;
+
     public static MemoryPlan ofProcess() {
         return new MemoryPlan(Runtime.getRuntime().maxMemory());
     }
@@ -115,6 +118,24 @@ public record MemoryPlan(long heapBytes) {
     public long indexBytes(long memoryBytes) {
         long rest = memoryBytes - Math.min(heapBytes, memoryBytes / 2) - PROCESS_BYTES;
         return Math.max(INDEX_BYTES_MIN, rest / 2);
+    }
+
+    /**
+     * How many compares and operations one transaction may have, including nested ones. Each member
+     * decodes and applies one entry at a time, and takes the memory for that from its headroom.
+     */
+    public int txnItemsMax() {
+        return Math.clamp(headroomBytes() / HEAP_BYTES_PER_TXN_ITEM, 0, Integer.MAX_VALUE);
+    }
+
+    /** The limit for the main store's users, roles, alarms and quotas of prefixes. */
+    public long settingBytes() {
+        return heapBytes / HEAP_DIVISOR;
+    }
+
+    /** The limit for the main store's simple tokens. */
+    public long tokenBytes() {
+        return heapBytes / HEAP_DIVISOR;
     }
 
     /** How much of the budget the unread responses of one connection may take. */

@@ -27,9 +27,12 @@ public final class StoreQuotas {
         LEASES,
         /** The key index, which is in native memory. */
         INDEX,
-        /** Users, roles, alarms and quotas of prefixes. Limited only in keyspaces. */
+        /**
+         * Users, roles, alarms and quotas of prefixes, of keyspaces. The main store has its own
+         * limit.
+         */
         SETTINGS,
-        /** Simple tokens. Limited only in keyspaces. */
+        /** Simple tokens of keyspaces. The main store has its own limit. */
         TOKENS,
         /** Open calls. Limited only in keyspaces. */
         CALLS

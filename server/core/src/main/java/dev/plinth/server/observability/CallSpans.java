@@ -27,6 +27,12 @@ final class CallSpans implements Meter {
     private static final AttributeKey<String> METHOD = AttributeKey.stringKey("rpc.method");
     private static final AttributeKey<Long> CODE = AttributeKey.longKey("rpc.grpc.status_code");
 
+    /** A longer error text is cut, because thousands of spans may wait for the collector. */
+    private static final int DESCRIPTION_CHARS_MAX = 512;
+
+    /** A longer header of the trace context is ignored. The standard asks for this length. */
+    private static final int CONTEXT_CHARS_MAX = 512;
+
     private final Tracer tracer;
     private final String fullMethodName;
 
@@ -59,7 +65,11 @@ final class CallSpans implements Meter {
             span.setAttribute(CODE, (long) status.getCode().value());
             if (isServerError(status.getCode())) {
                 String description = status.getDescription();
-                span.setStatus(StatusCode.ERROR, description == null ? "" : description);
+                span.setStatus(
+                        StatusCode.ERROR,
+                        description == null
+                                ? ""
+                                : SafeText.cut(description, DESCRIPTION_CHARS_MAX));
             }
             span.end();
         }
@@ -79,7 +89,8 @@ final class CallSpans implements Meter {
 
         @Override
         public @Nullable String get(@Nullable Headers headers, String name) {
-            return headers == null ? null : headers.get(name);
+            String value = headers == null ? null : headers.get(name);
+            return value == null || value.length() > CONTEXT_CHARS_MAX ? null : value;
         }
     }
 }

@@ -13,7 +13,20 @@ import org.jspecify.annotations.Nullable;
  * format.
  */
 final class JsonText {
+    /** A longer text in a line is cut. */
+    static final int TEXT_CHARS_MAX = 8 << 10;
+
+    /** In a line of this length, lists and maps leave out their further items. */
+    static final int LINE_CHARS_MAX = 64 << 10;
+
+    private static final String CUT_ITEMS = "... (cut)";
+
     private JsonText() {}
+
+    /** Appends a text as a JSON string, and cuts it if it is long. */
+    static void appendText(StringBuilder out, String text) {
+        JsonStrings.append(out, SafeText.cut(text, TEXT_CHARS_MAX));
+    }
 
     /**
      * Appends a value as JSON.
@@ -30,14 +43,14 @@ final class JsonText {
             case Number number -> out.append(number);
             case Duration duration ->
                     JsonStrings.append(out, GoDuration.format(duration.toNanos()));
-            case Throwable throwable -> JsonStrings.append(out, describe(throwable));
+            case Throwable throwable -> appendText(out, describe(throwable));
             // A path is an Iterable whose elements are paths again, so treating it as a list would
             // recurse for ever.
-            case Path path -> JsonStrings.append(out, path.toString());
+            case Path path -> appendText(out, path.toString());
             case Object[] items -> appendItems(out, Arrays.asList(items), isSpaced);
             case Iterable<?> items -> appendItems(out, items, isSpaced);
             case Map<?, ?> map -> appendMap(out, map);
-            default -> JsonStrings.append(out, value.toString());
+            default -> appendText(out, value.toString());
         }
     }
 
@@ -51,6 +64,10 @@ final class JsonText {
         String separator = "";
         for (Object item : items) {
             out.append(separator);
+            if (out.length() > LINE_CHARS_MAX) {
+                appendText(out, CUT_ITEMS);
+                break;
+            }
             appendValue(out, item, isSpaced);
             separator = isSpaced ? ", " : ",";
         }
@@ -62,7 +79,12 @@ final class JsonText {
         String separator = "";
         for (Map.Entry<?, ?> entry : map.entrySet()) {
             out.append(separator);
-            JsonStrings.append(out, String.valueOf(entry.getKey()));
+            if (out.length() > LINE_CHARS_MAX) {
+                appendText(out, CUT_ITEMS);
+                out.append(":null");
+                break;
+            }
+            appendText(out, String.valueOf(entry.getKey()));
             out.append(':');
             appendValue(out, entry.getValue(), /* isSpaced= */ false);
             separator = ",";

@@ -21,4 +21,9 @@ public final class Labeled<S> {
     public S with(String... labelValues) {
         return kind.cast(family.series(labelValues));
     }
+
+    /** Removes the series for these label values, if there is one. */
+    public void remove(String... labelValues) {
+        family.remove(labelValues);
+    }
 }

@@ -250,7 +250,7 @@ public final class LogSink {
             JsonStrings.append(line, logger);
         }
         line.append(",\"caller\":\"").append(caller).append("\",\"msg\":");
-        JsonStrings.append(line, message);
+        JsonText.appendText(line, message);
         appendFields(line, /* firstSeparator= */ ",", /* isSpaced= */ false, keysAndValues, thrown);
         if (thrown != null && level.compareTo(LogLevel.ERROR) >= 0) {
             line.append(",\"stacktrace\":");
@@ -272,7 +272,7 @@ public final class LogSink {
         if (logger != null) {
             line.append(logger).append('\t');
         }
-        line.append(caller).append('\t').append(message);
+        line.append(caller).append('\t').append(SafeText.cut(message, JsonText.TEXT_CHARS_MAX));
         if (keysAndValues.length > 0 || thrown != null) {
             line.append("\t{");
             appendFields(
@@ -310,7 +310,7 @@ public final class LogSink {
         }
         if (thrown != null) {
             line.append(separator).append(isSpaced ? "\"error\": " : "\"error\":");
-            JsonStrings.append(line, JsonText.describe(thrown));
+            JsonText.appendText(line, JsonText.describe(thrown));
         }
     }
 
@@ -329,7 +329,7 @@ public final class LogSink {
     private static String stackTrace(Throwable thrown) {
         StringWriter text = new StringWriter();
         thrown.printStackTrace(new PrintWriter(text));
-        return text.toString().stripTrailing();
+        return SafeText.cut(text.toString().stripTrailing(), JsonText.LINE_CHARS_MAX);
     }
 
     /**

@@ -21,6 +21,9 @@ final class MetricFamily {
         HISTOGRAM
     }
 
+    /** A longer value of a label is cut. Callers with users' text cut it shorter themselves. */
+    static final int LABEL_CHARS_MAX = 1024;
+
     private final String name;
     private final Type type;
     private final String help;
@@ -82,7 +85,22 @@ final class MetricFamily {
             throw new IllegalArgumentException(
                     name + " has labels " + labelNames + ", not " + labelValues.length);
         }
-        return List.of(labelValues);
+        return withShortValues(List.of(labelValues));
+    }
+
+    private static List<String> withShortValues(List<String> labelValues) {
+        for (int i = 0; i < labelValues.size(); i++) {
+            if (labelValues.get(i).length() > LABEL_CHARS_MAX) {
+                return labelValues.stream()
+                        .map(value -> SafeText.cutName(value, LABEL_CHARS_MAX))
+                        .toList();
+            }
+        }
+        return labelValues;
+    }
+
+    void remove(String... labelValues) {
+        series.remove(key(labelValues));
     }
 
     boolean hasTypeAndLabels(Type otherType, List<String> otherLabelNames) {
@@ -120,7 +138,7 @@ final class MetricFamily {
             return series;
         }
         Map<List<String>, Series> sorted = new TreeMap<>(this::compare);
-        sorted.putAll(source.get());
+        source.get().forEach((labels, each) -> sorted.put(withShortValues(labels), each));
         return sorted;
     }
 

@@ -3,6 +3,7 @@ package dev.plinth.server.observability;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.common.hash.Hashing;
 import dev.plinth.pagestore.format.KeyText;
 import dev.plinth.text.RawText;
 import java.io.ByteArrayOutputStream;
@@ -22,7 +23,35 @@ import java.util.HexFormat;
 public final class SafeText {
     private static final HexFormat HEX = HexFormat.of();
 
+    /** 96 bits of a hash, so that nobody can find a second name that looks the same. */
+    private static final int HASH_DIGITS = 24;
+
     private SafeText() {}
+
+    /** Returns the text, or its first {@code charsMax} characters and a note that it was cut. */
+    public static String cut(String text, int charsMax) {
+        return text.length() <= charsMax
+                ? text
+                : beginning(text, charsMax) + "... (cut from " + text.length() + " characters)";
+    }
+
+    /**
+     * Returns the name, or its first {@code charsMax} characters and a hash of the whole name. So
+     * different names stay different: a cut name is longer than every name that was not cut.
+     */
+    public static String cutName(String name, int charsMax) {
+        if (name.length() <= charsMax) {
+            return name;
+        }
+        String hash = Hashing.sha256().hashUnencodedChars(name).toString();
+        return beginning(name, charsMax) + "...#" + hash.substring(0, HASH_DIGITS);
+    }
+
+    /** Cuts a text, but not within a surrogate pair. */
+    private static String beginning(String text, int chars) {
+        boolean splitsPair = chars > 0 && Character.isHighSurrogate(text.charAt(chars - 1));
+        return text.substring(0, splitsPair ? chars - 1 : chars);
+    }
 
     public static String of(String name) {
         return of(RawText.encode(name));

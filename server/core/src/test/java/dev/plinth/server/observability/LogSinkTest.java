@@ -3,6 +3,7 @@ package dev.plinth.server.observability;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -10,8 +11,11 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.time.ZoneId;
 import java.time.ZoneOffset;
+import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 class LogSinkTest {
     private static final Instant NOW = Instant.parse("2026-01-02T03:04:05.678901234Z");
@@ -151,5 +155,26 @@ class LogSinkTest {
 
         assertThat(written().lines().map(line -> line.substring(0, 4)))
                 .containsExactly("<6>{", "<4>{", "<3>{", "<6>2", "<4>2", "<3>2");
+    }
+
+    @ParameterizedTest
+    @EnumSource(LogSink.Format.class)
+    void lineHasALimitAndSaysWhereItWasCut(LogSink.Format format) {
+        String text = "x".repeat(1_000_000);
+
+        log(LogLevel.INFO, format, ZoneOffset.UTC)
+                .error(
+                        text,
+                        new IOException(text),
+                        "text",
+                        text,
+                        "list",
+                        Collections.nCopies(1_000_000, "y"),
+                        "last",
+                        7);
+
+        assertThat(written())
+                .hasSizeLessThan(3 * JsonText.LINE_CHARS_MAX)
+                .contains("x... (cut from 1000000 characters)", "\"... (cut)\"]", "\"last\":");
     }
 }

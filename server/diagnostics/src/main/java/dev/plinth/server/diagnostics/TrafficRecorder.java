@@ -137,7 +137,7 @@ public final class TrafficRecorder implements CallObserver {
         }
         String name = user.isEmpty() ? origin.commonName() : user;
         total = total.plus(load);
-        users.add(name.substring(0, Math.min(name.length(), NAME_CHARS_MAX)), load);
+        users.add(SafeText.cutName(name, NAME_CHARS_MAX), load);
         addresses.add(origin.host(), load);
         // ISO-8859-1 maps each byte to one character, so any key can be a name.
         prefixes.add(new String(levels.groupOf(key), ISO_8859_1), load);

@@ -1,7 +1,6 @@
 package dev.plinth.keyspaces.policy;
 
 import com.google.protobuf.MessageLite;
-import dev.plinth.api.etcdserverpb.AlarmRequest;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.keyspaces.memory.OvercommitPool;
 import dev.plinth.mvcc.quota.NamespaceQuotas;
@@ -11,6 +10,7 @@ import dev.plinth.server.clients.context.ServiceLimits;
 import dev.plinth.server.clients.policy.CallQuota;
 import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.clients.policy.ResponseCharging;
+import dev.plinth.server.clients.policy.SettingsLimit;
 import dev.plinth.server.clients.policy.WatchLimiter;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.memory.MemoryQuota;
@@ -21,7 +21,6 @@ import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.apply.TxnRanges;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.result.RefusedException;
-import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * The limits for the clients of a keyspace, which keep one tenant from exhausting what all stores
@@ -33,27 +32,10 @@ public final class TenantPolicy implements ClientPolicy {
     private static final int TXN_RANGES_ALWAYS_ALLOWED = 1024;
 
     /**
-     * A JSON request may always have this many values, which leaves room for nested transactions.
-     */
-    private static final long JSON_VALUES_BASE = 1 << 16;
-
-    /**
-     * The further JSON values for each operation that a transaction may have. A compare and two
-     * operations have about 40 values if they spell out every field.
-     */
-    private static final long JSON_VALUES_PER_OPERATION = 64;
-
-    /**
      * One keyspace gets at most an eighth of the memory for settings. That memory is never freed by
      * itself, so a few keyspaces must not get all of it.
      */
     private static final int SETTINGS_DIVISOR = 8;
-
-    /**
-     * The charge for an alarm. It is more than its size, because each write and each status goes
-     * through all alarms.
-     */
-    private static final long ALARM_BYTES = 1 << 10;
 
     /**
      * While its prefix quotas take at most this much memory, a keyspace accepts puts even if its
@@ -61,7 +43,7 @@ public final class TenantPolicy implements ClientPolicy {
      */
     private static final long PREFIX_QUOTA_BYTES_TOLERATED = 64 << 10;
 
-    private final AuthStore auth;
+    private final SettingsLimit settings;
     private final NamespaceQuotas prefixQuotas;
     private final MemoryQuota settingsQuota;
     private final MemoryQuota tokensQuota;
@@ -69,10 +51,6 @@ public final class TenantPolicy implements ClientPolicy {
     private final MemoryBudget memory;
     private final int txnOperationsMax;
     private final OvercommitPool.Account overcommit;
-    private final AtomicLong reservedBytes = new AtomicLong();
-
-    /** The number of changes of settings that have a reservation. Guarded by this. */
-    private int pendingChanges;
 
     public TenantPolicy(
             AuthStore auth,
@@ -81,20 +59,21 @@ public final class TenantPolicy implements ClientPolicy {
             MemoryBudget memory,
             ServiceLimits limits,
             OvercommitPool.Account overcommit) {
-        this.auth = auth;
+
         this.prefixQuotas = prefixQuotas;
         this.memory = memory;
         this.txnOperationsMax = limits.txnOperationsMax();
         this.overcommit = overcommit;
         StoreQuotas quotas = memory.quotas();
-        AtomicLong reserved = reservedBytes;
-        settingsQuota =
-                quotas.of(Kind.SETTINGS)
-                        .setUsageSource(() ->
-                                reserved.get()
-                                        + auth.heapBytes()
-                                        + ALARM_BYTES * alarms.active().size()
-                                        + prefixQuotas.heapBytes());
+        MemoryQuota quota = quotas.of(Kind.SETTINGS);
+        settings =
+                new SettingsLimit(
+                        auth,
+                        alarms,
+                        prefixQuotas::heapBytes,
+                        () -> Math.min(quota.limitBytes(), quota.totalBytes() / SETTINGS_DIVISOR),
+                        "this keyspace");
+        settingsQuota = quota.setUsageSource(settings::usedBytes);
         tokensQuota = quotas.of(Kind.TOKENS).setUsageSource(auth.tokens()::heapBytes);
         callQuota = new TenantCallQuota(quotas.of(Kind.CALLS));
     }
@@ -129,11 +108,6 @@ public final class TenantPolicy implements ClientPolicy {
     }
 
     @Override
-    public long jsonValuesMax() {
-        return JSON_VALUES_BASE + JSON_VALUES_PER_OPERATION * txnOperationsMax;
-    }
-
-    @Override
     public boolean chargesBuffers() {
         return true;
     }
@@ -156,52 +130,21 @@ public final class TenantPolicy implements ClientPolicy {
     }
 
     @Override
-    public synchronized Runnable reserveSetting(MessageLite request) throws RefusedException {
-        long bytes =
-                request instanceof AlarmRequest alarm
-                                && alarm.getAction() == AlarmRequest.AlarmAction.ACTIVATE
-                        ? ALARM_BYTES
-                        : auth.growthBytes(request, pendingChanges);
-        if (bytes == 0) {
-            return () -> {};
-        }
-        if (exceedsSettingsLimit(bytes)) {
-            throw settingsRefusal();
-        }
-        reservedBytes.addAndGet(bytes);
-        pendingChanges++;
+    public Runnable reserveSetting(MessageLite request) throws RefusedException {
+        Runnable release = settings.reserve(request);
         settingsQuota.refresh();
-        return () -> release(bytes);
+        return release;
     }
 
-    private synchronized void release(long bytes) {
-        reservedBytes.addAndGet(-bytes);
-        pendingChanges--;
+    /** Refuses many quotas in one transaction. For a few, {@link #checkPut} is enough. */
+    @Override
+    public Runnable reservePrefixQuotas(long bytes) throws RefusedException {
+        return bytes > PREFIX_QUOTA_BYTES_TOLERATED ? settings.reserve(bytes) : () -> {};
     }
 
-    private RefusedException settingsRefusal() {
-        return refusal(
-                "users, roles, alarms and prefix quotas",
-                settingsQuota.usedBytes(),
-                settingBytesMax(),
-                "delete some of them");
-    }
-
-    private boolean exceedsSettingsLimit(long moreBytes) {
-        return settingsQuota.usedBytes() + moreBytes > settingBytesMax();
-    }
-
-    private long settingBytesMax() {
-        return Math.min(settingsQuota.limitBytes(), settingsQuota.totalBytes() / SETTINGS_DIVISOR);
-    }
-
-    /**
-     * Whether one more setting would be refused. The test uses an alarm's charge as the typical
-     * size of a setting, since a user takes about as much.
-     */
     @Override
     public boolean areSettingsFull() {
-        return exceedsSettingsLimit(ALARM_BYTES);
+        return settings.isFull();
     }
 
     /**
@@ -211,14 +154,14 @@ public final class TenantPolicy implements ClientPolicy {
     @Override
     public void checkPut() throws RefusedException {
         if (arePutsRefused()) {
-            throw settingsRefusal();
+            throw settings.refusal(/* moreBytes= */ 0);
         }
     }
 
     @Override
     public boolean arePutsRefused() {
         return prefixQuotas.heapBytes() > PREFIX_QUOTA_BYTES_TOLERATED
-                && exceedsSettingsLimit(/* moreBytes= */ 0);
+                && settings.isExceededBy(/* moreBytes= */ 0);
     }
 
     @Override
@@ -240,16 +183,6 @@ public final class TenantPolicy implements ClientPolicy {
     }
 
     static RefusedException refusal(String what, long used, long limit, String remedy) {
-        return RefusedException.of(
-                EtcdError.MEMORY_BUDGET_EXCEEDED,
-                "memory budget exceeded: the "
-                        + what
-                        + " of this keyspace take "
-                        + used
-                        + " of "
-                        + limit
-                        + " bytes; "
-                        + remedy
-                        + ", or give the member a larger heap");
+        return SettingsLimit.refusal(what + " of this keyspace", used, limit, remedy);
     }
 }

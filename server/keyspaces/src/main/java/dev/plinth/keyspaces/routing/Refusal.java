@@ -83,7 +83,7 @@ public enum Refusal {
      * KiB.
      */
     static String shortened(String name) {
-        return name.substring(0, Math.min(name.length(), 255));
+        return SafeText.cutName(name, 255);
     }
 
     private static Status denied(String text) {

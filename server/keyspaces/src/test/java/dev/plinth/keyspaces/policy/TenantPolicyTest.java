@@ -125,18 +125,4 @@ final class TenantPolicyTest {
 
         assertThat(around.member.proposals).hasSize(1);
     }
-
-    @Test
-    void jsonDocumentHasALimitedNumberOfValues() {
-        assertThat(around.context.state().policy().jsonValuesMax()).isEqualTo(73_728);
-    }
-
-    @Test
-    void longerTransactionsMayHaveMoreValues() {
-        around.close();
-        open(new ServiceLimits(1 << 20, Integer.MAX_VALUE, 1, 1, 1));
-
-        assertThat(around.context.state().policy().jsonValuesMax())
-                .isGreaterThan(Integer.MAX_VALUE);
-    }
 }

@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
  * themselves, and do nothing once the call is over.
  */
 public abstract class Call {
+    /** A longer text of an error is cut before it goes to the client. */
+    public static final int ERROR_CHARS_MAX = 4 << 10;
+
     /** Starts the calls of one method, and returns a listener for each. */
     @FunctionalInterface
     public interface Handler {

@@ -115,7 +115,17 @@ final class CallHeaders {
     private static HeaderBlock.Builder withStatus(HeaderBlock.Builder block, Status status) {
         block.add("grpc-status", Integer.toString(status.getCode().value()));
         String description = status.getDescription();
-        return description == null ? block : block.add("grpc-message", escaped(description));
+        return description == null ? block : block.add("grpc-message", escaped(cut(description)));
+    }
+
+    /** Some errors repeat a part of the request, such as an unknown path. */
+    private static String cut(String text) {
+        return text.length() <= Call.ERROR_CHARS_MAX
+                ? text
+                : text.substring(0, Call.ERROR_CHARS_MAX)
+                        + "... (cut from "
+                        + text.length()
+                        + " characters)";
     }
 
     /** Replaces the bytes that a header cannot hold, and the percent sign, by {@code %XX}. */

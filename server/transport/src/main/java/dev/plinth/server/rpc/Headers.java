@@ -12,13 +12,23 @@ import org.jspecify.annotations.Nullable;
  * Immutable. A client mostly sends the same ones with each call, and these calls share one object.
  */
 public final class Headers {
+    /** The heap of a name or a value, apart from its content. */
+    private static final int OBJECT_BYTES = 48;
+
     public static final Headers NONE = new Headers(new AsciiString[0]);
 
     /** The name of the first header, its value, the name of the second, and so on. */
     private final AsciiString[] namesAndValues;
 
+    private final int estimatedBytes;
+
     private Headers(AsciiString[] namesAndValues) {
         this.namesAndValues = namesAndValues;
+        int bytes = 0;
+        for (AsciiString text : namesAndValues) {
+            bytes += OBJECT_BYTES + text.length();
+        }
+        this.estimatedBytes = bytes;
     }
 
     /** Creates headers from a list of alternating names and values. Names must be in lower case. */
@@ -99,11 +109,6 @@ public final class Headers {
 
     /** Estimates the memory that the headers take. */
     public int estimatedBytes() {
-        int bytes = 0;
-        for (AsciiString text : namesAndValues) {
-            // 16 is a rough figure for the overhead of each name and value.
-            bytes += 16 + text.length();
-        }
-        return bytes;
+        return estimatedBytes;
     }
 }

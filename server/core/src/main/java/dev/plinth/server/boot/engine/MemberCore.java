@@ -405,6 +405,7 @@ public record MemberCore(
         ServerConfig config = context.config();
         Clock clock = context.clock();
         long ttlNanos = config.auth().tokenTtlNanos();
+        AuthLoadCheck.check(engine.backend().get(), MemoryPlan.ofProcess().heapBytes());
         return new AuthStore(
                 engine.backend().get(),
                 TokenIssuers.newIssuer(

@@ -3,6 +3,8 @@ package dev.plinth.server.boot.engine;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.context.ServiceLimits;
 import dev.plinth.server.clients.policy.ClientPolicy;
+import dev.plinth.server.clients.policy.MainStorePolicy;
+import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.JwtTokens;
@@ -61,6 +63,9 @@ public interface StorePolicy {
     /** Creates the limits for the store's clients. This is called once. */
     default ClientPolicy newClientPolicy(
             OpenedStorage engine, AuthStore auth, MemoryBudget memory, ServiceLimits limits) {
-        return ClientPolicy.UNLIMITED;
+        return memory.isBounded()
+                ? new MainStorePolicy(
+                        auth, engine.alarms(), engine.store().quotas(), MemoryPlan.ofProcess())
+                : ClientPolicy.UNLIMITED;
     }
 }

@@ -84,6 +84,7 @@ final class Admission {
     private final AuthStore auth;
     private final Executor readPool;
     private final int txnOperationsMax;
+    private final int txnItemsMax;
     private final AdmissionChecks checks;
     private final AdmissionWaits waits;
     private final Proposer proposer;
@@ -100,6 +101,7 @@ final class Admission {
         this.auth = context.state().auth();
         this.readPool = context.threads().reads();
         this.txnOperationsMax = context.limits().txnOperationsMax();
+        this.txnItemsMax = context.memory().txnItemsMax();
         this.checks = new AdmissionChecks(context, guard, space, kvService.txnExecutor());
         this.waits = new AdmissionWaits(context, callers, this);
         this.proposer = proposer;
@@ -112,6 +114,10 @@ final class Admission {
 
     int txnOperationsMax() {
         return txnOperationsMax;
+    }
+
+    int txnItemsMax() {
+        return txnItemsMax;
     }
 
     Proposer proposer() {

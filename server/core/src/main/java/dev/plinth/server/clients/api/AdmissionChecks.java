@@ -1,11 +1,15 @@
 package dev.plinth.server.clients.api;
 
+import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.mvcc.RangeQuery;
 import dev.plinth.mvcc.ReadView;
+import dev.plinth.mvcc.quota.NamespaceQuotas;
 import dev.plinth.server.clients.budget.StoreMemory;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.context.ServiceContext;
@@ -18,13 +22,17 @@ import dev.plinth.server.state.apply.RequestValidator;
 import dev.plinth.server.state.apply.TxnExecutor;
 import dev.plinth.server.state.auth.RequestRights;
 import dev.plinth.server.state.result.RefusedException;
+import java.util.List;
 
 /**
- * The steps of {@link Admission} that refuse a call, by throwing. None of them waits or takes
- * anything that must be released. A rule that needs no state belongs in {@link RequestValidator}.
- * Any thread.
+ * The steps of {@link Admission} that refuse a call, by throwing. None of them waits, and the
+ * call's permit releases the little that they reserve. A rule that needs no state belongs in {@link
+ * RequestValidator}. Any thread.
  */
 final class AdmissionChecks {
+    private static final ByteString QUOTA_KEY_PREFIX =
+            ByteString.copyFromUtf8(NamespaceQuotas.SPACE);
+
     private final KeyValueStore store;
     private final StoreMemory storeMemory;
     private final ClientPolicy policy;
@@ -74,12 +82,53 @@ final class AdmissionChecks {
             space.check(BackendQuota.chargeOf(put));
             policy.checkPut();
             storeMemory.check(put);
+            reservePrefixQuotas(call, newPrefixQuotaBytes(put));
         } else if (call.message() instanceof TxnRequest txn) {
             space.check(BackendQuota.chargeOf(txn));
             if (policy.arePutsRefused() && StoreMemory.hasPut(txn)) {
                 policy.checkPut();
             }
             storeMemory.check(txn);
+            reservePrefixQuotas(call, newPrefixQuotaBytes(txn));
+        }
+    }
+
+    private void reservePrefixQuotas(KvCall call, long bytes) throws RefusedException {
+        if (bytes > 0) {
+            call.permit().whenClosed(policy.reservePrefixQuotas(bytes));
+        }
+    }
+
+    /** The heap for the prefix quotas that a transaction may add, in whichever branch. */
+    private long newPrefixQuotaBytes(TxnRequest txn) {
+        return Math.max(
+                newPrefixQuotaBytes(txn.getSuccessList()),
+                newPrefixQuotaBytes(txn.getFailureList()));
+    }
+
+    private long newPrefixQuotaBytes(List<RequestOp> branch) {
+        long bytes = 0;
+        for (int i = 0; i < branch.size(); i++) {
+            RequestOp op = branch.get(i);
+            if (op.hasRequestPut()) {
+                bytes += newPrefixQuotaBytes(op.getRequestPut());
+            } else if (op.hasRequestTxn()) {
+                bytes += newPrefixQuotaBytes(op.getRequestTxn());
+            }
+        }
+        return bytes;
+    }
+
+    /** A quota that exists adds nothing, so that it can change in a store that is full. */
+    private long newPrefixQuotaBytes(PutRequest put) {
+        if (!put.getKey().startsWith(QUOTA_KEY_PREFIX)) {
+            return 0;
+        }
+        byte[] key = put.getKey().toByteArray();
+        try (ReadView view = store.read()) {
+            return ResponseSizes.countKeys(RangeQuery.ofKey(key), view) > 0
+                    ? 0
+                    : NamespaceQuotas.QUOTA_BYTES + key.length;
         }
     }
 

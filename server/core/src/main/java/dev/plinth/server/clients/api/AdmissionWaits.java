@@ -93,6 +93,19 @@ final class AdmissionWaits {
         return scheduler.takeTurnOrWait(call.permit(), flow, Resource.WRITES, Costs.ofWrite(bytes));
     }
 
+    /**
+     * Refuses a call whose client has not logged in, before its request is decoded. The call waits
+     * if this member has not applied the entry with its token yet.
+     */
+    boolean passLoginOrWait(KvCall call) throws RefusedException {
+        if (call.hasWaitedForLogin || callers.tryCheckLogin(call.call())) {
+            return true;
+        }
+        call.hasWaitedForLogin = true;
+        callers.identify(call, _ -> call.call().runLater(call::resumeAfterLogin));
+        return false;
+    }
+
     /** Sets {@code call.flow}, and makes the call wait while its client exceeds a rate limit. */
     boolean passRateLimitsOrWait(KvCall call) {
         // Looking up the flow may check a token. So it is done here and not in the step TURN, which

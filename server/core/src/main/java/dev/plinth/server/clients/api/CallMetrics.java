@@ -1,7 +1,6 @@
 package dev.plinth.server.clients.api;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.observability.Buckets;
@@ -9,6 +8,7 @@ import dev.plinth.server.observability.Counter;
 import dev.plinth.server.observability.Histogram;
 import dev.plinth.server.observability.Labeled;
 import dev.plinth.server.observability.Metrics;
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.walio.io.Clock;
@@ -40,6 +40,9 @@ public final class CallMetrics {
      * many.
      */
     private static final int CLIENT_VERSIONS_MAX = 64;
+
+    /** A longer client version is cut. */
+    private static final int CLIENT_VERSION_BYTES_MAX = 64;
 
     private static final String UNKNOWN = "unknown";
 
@@ -191,10 +194,11 @@ public final class CallMetrics {
 
     /**
      * Returns the counter of requests for a client's API version. Beyond the limit, new versions
-     * count as unknown. Characters that are not ASCII are replaced in the label.
+     * count as unknown. Bytes that are not printable are escaped in the label.
      */
     private Counter requestCounter(MethodMeter method, @Nullable String version) {
-        String versionLabel = version == null ? UNKNOWN : version;
+        String versionLabel =
+                version == null ? UNKNOWN : SafeText.cutName(version, CLIENT_VERSION_BYTES_MAX);
         Map<String, Counter> countersByVersion =
                 method.isUnary ? unaryRequestsByVersion : streamRequestsByVersion;
         Counter known = countersByVersion.get(versionLabel);
@@ -207,8 +211,7 @@ public final class CallMetrics {
                         versionLabel,
                         _ ->
                                 clientRequests.with(
-                                        kind,
-                                        new String(versionLabel.getBytes(ISO_8859_1), US_ASCII)))
+                                        kind, SafeText.of(versionLabel.getBytes(ISO_8859_1))))
                 : clientRequests.with(kind, UNKNOWN);
     }
 

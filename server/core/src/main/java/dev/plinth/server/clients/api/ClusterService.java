@@ -34,6 +34,12 @@ import java.util.function.Supplier;
  * cluster. Response headers of this service contain no revision.
  */
 final class ClusterService {
+    /**
+     * The length of all peer URLs of one member. Every member keeps them in its heap, and sends
+     * them in a header to the others.
+     */
+    private static final int URL_CHARS_MAX = 8 << 10;
+
     private final LocalMember member;
     private final Callers callers;
     private final AuthStore auth;
@@ -70,6 +76,7 @@ final class ClusterService {
     }
 
     void memberAdd(MemberAddRequest request, UnaryCall call) throws RefusedException {
+        checkLength(request.getPeerURLsList());
         List<String> urls = normalizeUrls(request.getPeerURLsList());
         asAdmin(
                 call,
@@ -89,8 +96,9 @@ final class ClusterService {
                         MemberRemoveResponse.newBuilder().addAllMembers(toProtos(members)).build());
     }
 
-    /** Changes a member's peer URLs. As in etcd, they are not validated. */
-    void memberUpdate(MemberUpdateRequest request, UnaryCall call) {
+    /** Changes a member's peer URLs. As in etcd, their form is not validated. */
+    void memberUpdate(MemberUpdateRequest request, UnaryCall call) throws RefusedException {
+        checkLength(request.getPeerURLsList());
         List<String> urls = List.copyOf(request.getPeerURLsList());
         asAdmin(
                 call,
@@ -109,6 +117,12 @@ final class ClusterService {
                         MemberPromoteResponse.newBuilder()
                                 .addAllMembers(toProtos(members))
                                 .build());
+    }
+
+    private static void checkLength(List<String> urls) throws RefusedException {
+        if (urls.stream().mapToLong(String::length).sum() > URL_CHARS_MAX) {
+            throw RefusedException.of(EtcdError.MEMBER_BAD_URLS);
+        }
     }
 
     private static List<String> normalizeUrls(List<String> urls) throws RefusedException {

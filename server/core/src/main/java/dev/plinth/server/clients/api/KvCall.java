@@ -12,6 +12,7 @@ import dev.plinth.server.clients.encoding.FastPathWrite;
 import dev.plinth.server.clients.encoding.PlainEncoding;
 import dev.plinth.server.clients.encoding.QuotaNormalizer;
 import dev.plinth.server.clients.encoding.RequestDecoder;
+import dev.plinth.server.clients.encoding.RequestItems;
 import dev.plinth.server.clients.encoding.TxnSizePrecheck;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
@@ -84,6 +85,9 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
     /** Whether this is a transaction with more than {@link Admission#SHORT_TXN_OPERATIONS}. */
     boolean hasManyOperations;
 
+    /** Whether the call has waited for its token before it was decoded. */
+    boolean hasWaitedForLogin;
+
     /** Whether the call has moved from its event loop to the read pool. */
     boolean isOnReadPool;
 
@@ -144,6 +148,40 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
                     Math.min(admission.txnOperationsMax(), Admission.SHORT_TXN_OPERATIONS - 2);
             summary = FastPathWrite.summarizeTxn(array, offset, offset + length, comparesMax);
         }
+        if (kind == Kind.TXN && !isFastPath()) {
+            chargeItemsAndProceed();
+        } else {
+            decodeAndProceed();
+        }
+    }
+
+    /**
+     * Limits and charges the objects of a transaction before it is decoded. With very many of them,
+     * the caller must have logged in, as for a long request.
+     */
+    private void chargeItemsAndProceed() throws RefusedException {
+        new TxnSizePrecheck(admission.txnOperationsMax()).check(array, offset, length);
+        int items = RequestItems.countInTxn(array, offset, length, admission.txnItemsMax());
+        if (items <= Admission.SHORT_TXN_OPERATIONS || admission.waits().passLoginOrWait(this)) {
+            permit().chargeDecoded((long) RequestItems.DECODED_BYTES * items);
+            decodeAndProceed();
+        }
+    }
+
+    /** Goes on, on the event loop, once this member knows the token of a wide transaction. */
+    void resumeAfterLogin() {
+        try {
+            if (permit().isClosed()) {
+                fail(Status.CANCELLED);
+            } else {
+                chargeItemsAndProceed();
+            }
+        } catch (RefusedException | RuntimeException | Error fault) {
+            failWith(fault);
+        }
+    }
+
+    private void decodeAndProceed() throws RefusedException {
         if (!isFastPath()) {
             decode();
         }
@@ -227,10 +265,7 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
      * Decodes the request, and sets {@code isRead}. Encodes a write again if its bytes must not
      * enter the log as they are.
      */
-    private void decode() throws RefusedException {
-        if (kind == Kind.TXN) {
-            new TxnSizePrecheck(admission.txnOperationsMax()).check(array, offset, length);
-        }
+    private void decode() {
         Message decoded = message();
         isRead =
                 kind == Kind.RANGE

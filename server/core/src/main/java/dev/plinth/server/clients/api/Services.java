@@ -11,6 +11,7 @@ import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.Callers;
+import dev.plinth.server.clients.call.LoginRequirement;
 import dev.plinth.server.clients.call.Measurements;
 import dev.plinth.server.clients.call.OpenCallCharge;
 import dev.plinth.server.clients.call.ServerStreamHandler;
@@ -23,6 +24,7 @@ import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.clients.fair.RateLimitMatcher;
 import dev.plinth.server.clients.local.LocalServices;
 import dev.plinth.server.clients.policy.CallQuota;
+import dev.plinth.server.clients.policy.LargeCallQuota;
 import dev.plinth.server.observability.Counter;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.rpc.Call;
@@ -181,19 +183,24 @@ public final class Services {
                         context.threads().timer());
         List<ServedMethod> all = new ArrayList<>(boundMethods);
         all.addAll(serving.methods(context.memory(), log));
-        CallQuota quota = context.state().policy().callQuota();
+        CallQuota storeQuota = context.state().policy().callQuota();
+        CallQuota quota =
+                storeQuota.isBounded() ? storeQuota : new LargeCallQuota(context.memory());
         for (ServedMethod method :
                 new ConcurrencyServices(
                                 local, context.threads().background(), context.memory(), quota, log)
                         .methods()) {
             all.add(new ServedMethod(method.descriptor(), guard.wrap(method.handler())));
         }
+        all.replaceAll(method -> LoginRequirement.wrap(method, callers));
         // A keyspace's policy limits its open calls, so each call is charged to that quota.
-        if (quota.isBounded()) {
-            all.replaceAll(method ->
-                    OpenCallCharge.wrap(
-                            method, quota, RateLimitMatcher.exemptRequestsOf(method.descriptor())));
-        }
+        all.replaceAll(method ->
+                storeQuota.isBounded()
+                        ? OpenCallCharge.wrap(
+                                method,
+                                quota,
+                                RateLimitMatcher.exemptRequestsOf(method.descriptor()))
+                        : OpenCallCharge.wrapLarge(method, quota));
         return all;
     }
 

@@ -15,8 +15,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Those first bytes are charged too, as <i>unreserved</i> bytes, and a request is refused if the
  * store has too many of them. Messages on streams are charged as they arrive, but neither wait nor
  * are refused, because a lease must not expire just because others send a lot. There is one
- * exception: while the process has keyspaces, {@link #checkRoom} may refuse a long message on a
- * stream.
+ * exception: {@link #checkRoom} may refuse a long message on a stream.
  *
  * <p>A client can freeze or vanish after it got the memory, and its connection may then stay open
  * for hours. So a request that stops arriving gives its memory to the requests that wait. The

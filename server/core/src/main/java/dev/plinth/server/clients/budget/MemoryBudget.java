@@ -93,6 +93,7 @@ public final class MemoryBudget {
     private final MemoryQuota unreservedQuota;
     private final MemoryQuota sharedQuota;
     private final long incomingBytesMax;
+    private final int txnItemsMax;
     private final LongSupplier leaseBytes;
     private final MemoryPool incoming = new MemoryPool(this::incomingCapacity, this::callBytesMax);
     private final MemoryPool outgoing = new MemoryPool(this::outgoingCapacity, this::callBytesMax);
@@ -103,6 +104,7 @@ public final class MemoryBudget {
     private final AtomicInteger secondsWithoutReserve = new AtomicInteger();
     private final AtomicLong backlogBytes = new AtomicLong();
     private final AtomicLong watcherBytes = new AtomicLong();
+    private final AtomicLong largeCallBytes = new AtomicLong();
     private final AtomicLong unreservedBytes = new AtomicLong();
     private final Map<Use, Counts> counts = new EnumMap<>(Use.class);
     private final AtomicBoolean isCheckScheduled = new AtomicBoolean();
@@ -125,6 +127,7 @@ public final class MemoryBudget {
                 limitBytes,
                 /* sharedBytes= */ limitBytes,
                 /* incomingBytesMax= */ limitBytes,
+                /* txnItemsMax= */ Integer.MAX_VALUE,
                 /* leaseBytes= */ () -> 0,
                 new StoreQuotas());
     }
@@ -143,6 +146,7 @@ public final class MemoryBudget {
                 limitBytes,
                 Math.max(limitBytes, plan.sharedBytes()),
                 plan.proposalBytes(),
+                limitBytes == 0 ? Integer.MAX_VALUE : plan.txnItemsMax(),
                 leaseBytes,
                 quotas);
     }
@@ -151,6 +155,7 @@ public final class MemoryBudget {
             long limitBytes,
             long sharedBytes,
             long incomingBytesMax,
+            int txnItemsMax,
             LongSupplier leaseBytes,
             StoreQuotas quotas) {
         if (limitBytes < 0) {
@@ -160,6 +165,7 @@ public final class MemoryBudget {
         this.countedBacklogBytesMax = limitBytes / BACKLOG_DIVISOR;
         this.quotas = quotas;
         this.incomingBytesMax = incomingBytesMax;
+        this.txnItemsMax = txnItemsMax;
         this.leaseBytes = leaseBytes;
         for (Use use : Use.values()) {
             counts.put(use, new Counts(new AtomicLong(), new AtomicLong()));
@@ -206,11 +212,11 @@ public final class MemoryBudget {
     }
 
     /**
-     * The memory of leases and watchers. Calls do not wait for it, because it may never be
-     * released.
+     * The memory of leases, watchers and large open calls. Calls do not wait for it, because it may
+     * never be released.
      */
     private long leaseAndWatcherBytes() {
-        return leaseBytes.getAsLong() + watcherBytes.get();
+        return leaseBytes.getAsLong() + watcherBytes.get() + largeCallBytes.get();
     }
 
     /**
@@ -257,6 +263,11 @@ public final class MemoryBudget {
     /** The limit; 0 if there is none. */
     public long limitBytes() {
         return limitBytes;
+    }
+
+    /** How many compares and operations a transaction may have, including nested ones. */
+    public int txnItemsMax() {
+        return txnItemsMax;
     }
 
     public long chargedBytes(Use use) {
@@ -465,6 +476,35 @@ public final class MemoryBudget {
         if (isBounded()) {
             watcherBytes.addAndGet(-bytes);
             addCharged(Use.WATCHES, -bytes);
+        }
+    }
+
+    /**
+     * Charges what a call keeps for as long as its client likes, such as long headers or the name
+     * of a lock. Like a watcher, it does not wait. Such calls get at most half of the room for
+     * watchers.
+     */
+    public void chargeLargeCall(long bytes) throws RefusedException {
+        if (!isBounded()) {
+            return;
+        }
+        long sharedBytes = sharedQuota.limitBytes();
+        long room = sharedBytes - bytesKeptForRequests(sharedBytes);
+        long used = largeCallBytes.get();
+        if (bytes > Math.min(room / 2 - used, room - leaseAndWatcherBytes())) {
+            throw refusal(
+                    Use.REQUESTS,
+                    bytes,
+                    "but calls with long headers, names or values take " + used + " already");
+        }
+        largeCallBytes.addAndGet(bytes);
+        addCharged(Use.REQUESTS, bytes);
+    }
+
+    public void releaseLargeCall(long bytes) {
+        if (isBounded()) {
+            largeCallBytes.addAndGet(-bytes);
+            addCharged(Use.REQUESTS, -bytes);
         }
     }
 

@@ -118,6 +118,18 @@ public final class Callers {
     }
 
     /**
+     * Throws if authentication is on and the call's client has not logged in. Returns false if this
+     * member has to catch up with the call's token before it knows.
+     */
+    public boolean tryCheckLogin(Call call) throws RefusedException {
+        Caller caller = tryIdentify(call);
+        if (caller != null) {
+            auth.checkUser(caller);
+        }
+        return caller != null;
+    }
+
+    /**
      * Runs the action with the user of the permit's call: immediately, or on another thread after a
      * wait for the token. Errors go to {@code onRefusal}.
      */

@@ -15,7 +15,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Charges the estimated memory of one open call to its keyspace's {@link CallQuota}. The call is
+ * Charges the estimated memory of one open call to its store's {@link CallQuota}. The call is
  * charged before its method starts. Its {@link Permit} releases the charge by calling {@link #run},
  * on any thread. All else runs on the call's event loop.
  */
@@ -49,11 +49,19 @@ public final class OpenCallCharge implements Runnable {
     private static final String RENEWAL_METHOD =
             LeaseGrpc.getLeaseKeepAliveMethod().getFullMethodName();
 
+    /** Headers up to this size are free in a store that does not limit its open calls. */
+    private static final int USUAL_HEADER_BYTES_MAX = 8 << 10;
+
     private final Call call;
     private final CallQuota quota;
+
+    /** Whether what each usual call takes is charged too, and not only what is large. */
+    private final boolean chargesUsualSizes;
+
     private long chargedBytes;
 
-    private OpenCallCharge(Call call, CallQuota quota) {
+    private OpenCallCharge(Call call, CallQuota quota, boolean chargesUsualSizes) {
+        this.chargesUsualSizes = chargesUsualSizes;
         this.call = call;
         this.quota = quota;
     }
@@ -75,8 +83,37 @@ public final class OpenCallCharge implements Runnable {
         return new ServedMethod(
                 descriptor,
                 call ->
-                        new OpenCallCharge(call, quota)
+                        new OpenCallCharge(call, quota, /* chargesUsualSizes= */ true)
                                 .start(method.handler(), isRenewal, isContender, exempt));
+    }
+
+    /**
+     * Wraps a method like {@link #wrap}, but charges only long headers, and the copies of a
+     * contender's long request. Other calls are never refused, and cost one comparison.
+     */
+    public static ServedMethod wrapLarge(ServedMethod method, CallQuota quota) {
+        boolean isContender =
+                CONTENDER_SERVICES.contains(String.valueOf(method.descriptor().getServiceName()));
+        Call.Handler handler = method.handler();
+        return new ServedMethod(
+                method.descriptor(),
+                call ->
+                        isContender || call.headers().estimatedBytes() > USUAL_HEADER_BYTES_MAX
+                                ? new OpenCallCharge(call, quota, /* chargesUsualSizes= */ false)
+                                        .start(
+                                                handler,
+                                                /* isRenewal= */ false,
+                                                isContender,
+                                                /* exempt= */ null)
+                                : handler.start(call));
+    }
+
+    private long bytesAtStart(boolean isContender) {
+        int headerBytes = call.headers().estimatedBytes();
+        if (chargesUsualSizes) {
+            return (isContender ? CONTENDER_BYTES : CALL_BYTES) + headerBytes;
+        }
+        return headerBytes > USUAL_HEADER_BYTES_MAX ? headerBytes : 0;
     }
 
     private Call.Listener start(
@@ -84,7 +121,7 @@ public final class OpenCallCharge implements Runnable {
             boolean isRenewal,
             boolean isContender,
             @Nullable ExemptRequests exempt) {
-        long bytes = (isContender ? CONTENDER_BYTES : CALL_BYTES) + call.headers().estimatedBytes();
+        long bytes = bytesAtStart(isContender);
         try {
             charge(bytes, isRenewal);
         } catch (RefusedException refused) {
@@ -96,7 +133,7 @@ public final class OpenCallCharge implements Runnable {
             call.close(refusal);
             return Call.Listener.NONE;
         }
-        if (isRenewal || isContender) {
+        if (chargesUsualSizes && (isRenewal || isContender)) {
             // The charge for these calls does not cover a queue of unread responses, so allow only
             // a short one.
             var _ = call.keepQueueShort();
@@ -115,7 +152,7 @@ public final class OpenCallCharge implements Runnable {
         }
         reader.permit().holdOpenCallCharge(this);
         if (isContender) {
-            reader.chargeCopiesWith(this::tryChargeCopies);
+            reader.chargeCopiesWith(length -> tryChargeCopies(reader, length));
         }
         return reader;
     }
@@ -125,12 +162,15 @@ public final class OpenCallCharge implements Runnable {
         chargedBytes += bytes;
     }
 
-    private boolean tryChargeCopies(int requestBytes) {
+    private boolean tryChargeCopies(RequestReader reader, int requestBytes) {
+        if (!chargesUsualSizes && requestBytes <= RequestReader.UNCHARGED_BYTES_MAX) {
+            return true;
+        }
         try {
             charge(CONTENDER_COPIES * requestBytes, /* isRenewal= */ false);
             return true;
         } catch (RefusedException refused) {
-            call.close(ErrorMapping.status(refused));
+            reader.fail(ErrorMapping.status(refused));
             return false;
         }
     }

@@ -9,7 +9,6 @@ import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Flow;
 import dev.plinth.server.fair.Job;
 import dev.plinth.server.fair.Resource;
-import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.io.Check;
@@ -45,8 +44,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Any thread may close, pin and unpin, but only one at a time may acquire. Closing marks the
  * permit as closed, and then reads what is held. Acquiring stores what it holds, and then checks
  * whether the permit is closed. So if the two race, at least one of them releases it. Closing costs
- * one atomic swap. A pin costs two atomic additions, or nothing in a process without keyspaces. The
- * permit is also the call's {@link Job} in the scheduler, which saves an object.
+ * one atomic swap. A pin costs two atomic additions, or nothing without a memory budget. The permit
+ * is also the call's {@link Job} in the scheduler, which saves an object.
  */
 public final class Permit extends Job implements ResponseCharging.Memory {
     /** The code that serves the call. */
@@ -106,11 +105,8 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     private final MemoryBudget memory;
     private final Holder holder;
 
-    /**
-     * Whether there is a memory budget, and the process has keyspaces. Pins count only if this is
-     * true, so it must not change after the first request.
-     */
-    private boolean sharesHeap;
+    /** Whether there is a memory budget. Pins count only then. */
+    private final boolean isCharged;
 
     /** The number of pins, plus one until the permit is closed. */
     private volatile int references = 1;
@@ -130,6 +126,9 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      * #arrivingRequest} has not reserved. Null if no request has had such a part.
      */
     private volatile @Nullable Reservation uncoveredMemory;
+
+    /** The memory for the objects of a decoded request; null unless there are many. */
+    private volatile @Nullable Reservation decodedMemory;
 
     /**
      * The length of a request that the JSON gateway has charged; 0 if there is none. The gateway
@@ -158,7 +157,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     /**
      * The memory of a proposed call, without its log entry. It is charged only if the call ends
      * before the proposal does. The value is negative before that charge, and positive after it. It
-     * is 0 if there is no proposal, or if {@link #sharesHeap} is false.
+     * is 0 if there is no proposal, or if {@link #isCharged} is false.
      */
     private volatile long proposalBytes;
 
@@ -168,7 +167,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         this.call = call;
         this.memory = memory;
         this.holder = holder;
-        this.sharesHeap = memory.isBounded() && memory.quotas().of(Kind.SHARED).isShared();
+        this.isCharged = memory.isBounded();
     }
 
     /**
@@ -213,7 +212,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
                 reservation.close();
             }
         } finally {
-            if (sharesHeap) {
+            if (isCharged) {
                 unpin();
             } else {
                 releaseRequestAndOpenCall();
@@ -230,6 +229,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
             arrivingRequest.releaseAll();
         }
         releaseUncovered();
+        releaseDecoded();
         if (onRelease != null) {
             onRelease.run();
         }
@@ -244,7 +244,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      * its memory charged. Always false while pins do not count.
      */
     public boolean isAbandoned() {
-        return sharesHeap && isClosed();
+        return isCharged && isClosed();
     }
 
     /**
@@ -278,7 +278,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      * ended.
      */
     public void pin() {
-        if (sharesHeap) {
+        if (isCharged) {
             REFERENCES.incrementAndGet(this);
         }
     }
@@ -290,7 +290,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     public void unpin() {
         // Another thread may pin between the decrement and the compareAndSet. Its unpin then does
         // the release.
-        if (sharesHeap
+        if (isCharged
                 && REFERENCES.decrementAndGet(this) == 0
                 && REFERENCES.compareAndSet(this, 0, RELEASED)) {
             releaseRequestAndOpenCall();
@@ -299,7 +299,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
 
     /** Gives a task to a pool, and pins the call until the task is done or rejected. */
     public void runOn(Executor pool, Runnable task) {
-        if (!sharesHeap) {
+        if (!isCharged) {
             pool.execute(task);
             return;
         }
@@ -347,7 +347,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      */
     public void passPinsTo(Permit outer) {
         // Pin this permit while onRelease is set. The count is negative if it is released already.
-        if (sharesHeap && REFERENCES.incrementAndGet(this) > 0) {
+        if (isCharged && REFERENCES.incrementAndGet(this) > 0) {
             outer.pin();
             onRelease = outer::unpin;
         }
@@ -355,16 +355,11 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     }
 
     /**
-     * Takes over the charge for a keyspace's open call, and runs {@code release} when the permit is
-     * closed and has no pins. Call this before the first request.
+     * Takes over the charge for an open call, and runs {@code release} when the permit is closed
+     * and has no pins. Call this before the first request.
      */
     void holdOpenCallCharge(Runnable release) {
         onRelease = release;
-        sharesHeap |= memory.isBounded();
-    }
-
-    boolean sharesHeap() {
-        return sharesHeap;
     }
 
     // The turn, and rate limits.
@@ -484,6 +479,26 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      */
     public void releaseUncovered() {
         Reservation reservation = uncoveredMemory;
+        if (reservation != null) {
+            reservation.close();
+        }
+    }
+
+    /**
+     * Charges the objects that a request is about to be decoded to, for as long as the request is
+     * charged. It does not wait, because the call holds memory for which others wait. Call this at
+     * most once, on the call's event loop, and while the permit is open.
+     */
+    public void chargeDecoded(long bytes) throws RefusedException {
+        if (bytes > RequestReader.UNCHARGED_BYTES_MAX) {
+            Reservation reservation = new Reservation(memory, Use.REQUESTS);
+            decodedMemory = reservation;
+            reservation.acquireArrived(bytes);
+        }
+    }
+
+    private void releaseDecoded() {
+        Reservation reservation = decodedMemory;
         if (reservation != null) {
             reservation.close();
         }
@@ -634,7 +649,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      */
     public void beginProposal(int requestBytes, boolean keepsTurn) {
         proposalHasTurn = keepsTurn;
-        if (sharesHeap) {
+        if (isCharged) {
             long callBytes = SingleRequest.CALL_BYTES + (long) call.headers().estimatedBytes();
             proposalBytes = -(callBytes + requestBytes);
             if (isClosed()) {
@@ -655,6 +670,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
             arrivingRequest.close();
         }
         releaseUncovered();
+        releaseDecoded();
     }
 
     /**
@@ -678,7 +694,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      * it gets the response or the error.
      */
     public void endProposal() {
-        long bytes = sharesHeap ? PROPOSAL_BYTES.getAndSet(this, 0) : 0;
+        long bytes = isCharged ? PROPOSAL_BYTES.getAndSet(this, 0) : 0;
         if (bytes > 0) {
             memory.releaseWrite(bytes);
         }

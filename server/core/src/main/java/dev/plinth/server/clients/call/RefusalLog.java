@@ -10,6 +10,7 @@ import dev.plinth.api.etcdserverpb.MemberRemoveRequest;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.observability.Log;
+import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.result.RefusedException;
@@ -77,7 +78,7 @@ final class RefusalLog {
         switch (request) {
             case AuthenticateRequest login when error.equals(WRONG_PASSWORD) -> {
                 // Anybody can send any name, so the log takes only its beginning.
-                String user = login.getName().substring(0, Math.min(login.getName().length(), 256));
+                String user = SafeText.cutName(login.getName(), 256);
                 log.warn(
                         "invalid authentication was requested",
                         "user",

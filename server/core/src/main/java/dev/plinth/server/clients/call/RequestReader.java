@@ -18,13 +18,13 @@ import org.jspecify.annotations.Nullable;
  * <p>A long unary request first waits for an <em>early turn</em> in the scheduler, and for a
  * reservation of memory. Only then may the client send it.
  *
- * <p>While the process has keyspaces, a complete request is also charged if no reservation covers
- * it. That applies to a request on a stream, a compressed request, and a request that has lost its
- * reservation because it stalled. Thousands of them could otherwise wait on the heap.
+ * <p>A complete request is also charged if no reservation covers it. That applies to a request on a
+ * stream, a compressed request, and a request that has lost its reservation because it stalled.
+ * Thousands of them could otherwise wait on the heap.
  */
 public abstract class RequestReader implements Call.Listener, Permit.Holder, ArrivingRequest.Owner {
     /**
-     * This much of a request needs no charge of its own, because the charge for a keyspace's open
+     * This much of a request needs no charge of its own, because the heap that is planned for each
      * call covers it.
      */
     static final int UNCHARGED_BYTES_MAX = 4 << 10;
@@ -40,9 +40,8 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
     private @Nullable Runnable afterEarlyTurn;
 
     /**
-     * Set only for a keyspace's lock and election calls, which keep copies of their request. It
-     * takes the request's length, charges those copies, and returns false if it has refused the
-     * call.
+     * Set only for lock and election calls, which keep copies of their request. It takes the
+     * request's length, charges those copies, and returns false if it has refused the call.
      */
     private @Nullable IntPredicate tryChargeCopies;
 
@@ -53,6 +52,9 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
     private int announcedBytes = -1;
 
     private boolean isRefused;
+
+    /** Checks the login before a long request. Null if that has passed, or is not needed. */
+    private @Nullable Callers loginCheck;
 
     @SuppressWarnings("this-escape") // the permit only stores it
     protected RequestReader(Call call, MemoryBudget memory) {
@@ -79,7 +81,7 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
      * Whether a request must wait for its reservation of memory before the client may send it. True
      * for unary calls, and false for streams.
      */
-    boolean waitsForMemory() {
+    protected boolean waitsForMemory() {
         return false;
     }
 
@@ -94,6 +96,14 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
     /** Called whenever a wait for a turn or a rate limit is over. */
     void onWaitOver() {}
 
+    /** Call this when the client has nothing more to send, so that the budget stops checking it. */
+    protected final void markRequestComplete() {
+        ArrivingRequest arriving = permit.arrivingRequest();
+        if (arriving != null) {
+            arriving.markComplete();
+        }
+    }
+
     /** Ends the whole call. */
     public void fail(Status status) {
         call.close(status);
@@ -102,6 +112,45 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
     @Override
     public void refuse(RefusedException reason) {
         call.close(ErrorMapping.status(reason));
+    }
+
+    final void requireLoginForLongRequests(Callers callers) {
+        loginCheck = callers;
+    }
+
+    /**
+     * Refuses a long request if its client has not logged in; see {@link LoginRequirement}. Returns
+     * false after a refusal, and if this member does not know the call's token yet.
+     */
+    private boolean tryPassLogin(int length) {
+        Callers callers = loginCheck;
+        if (callers == null || length <= LoginRequirement.ANONYMOUS_BYTES_MAX) {
+            return true;
+        }
+        try {
+            if (callers.tryCheckLogin(call)) {
+                loginCheck = null;
+            }
+        } catch (RefusedException reason) {
+            refuseCall(reason);
+        }
+        return loginCheck == null;
+    }
+
+    /** Takes the steps before a request's memory is reserved. Returns false unless it may go on. */
+    private boolean passLoginAndTurnOrWait(int length) {
+        if (tryPassLogin(length)) {
+            return takeEarlyTurnOrWait(length);
+        }
+        if (!isRefused && loginCheck != null) {
+            // Anybody can make up a token with a future index.
+            permit.suspend();
+            loginCheck.identify(
+                    permit,
+                    _ -> permit.resumeLater(),
+                    reason -> call.runLater(() -> refuseIfOpen(reason)));
+        }
+        return false;
     }
 
     final void chargeCopiesWith(IntPredicate tryCharge) {
@@ -118,7 +167,7 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
                     new ArrivingRequest(memory, /* owner= */ waitsForMemory() ? this : null));
         }
         ArrivingRequest arriving = permit.arrivingRequest();
-        if (!isSmall && !takeEarlyTurnOrWait(length)) {
+        if (!isSmall && !passLoginAndTurnOrWait(length)) {
             // While it waits for its turn, the request takes neither heap nor a reservation that
             // others could wait for.
             if (arriving != null) {
@@ -142,7 +191,7 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
      */
     private void reserveAfterEarlyTurn(int length, @Nullable LongSupplier connectionBytes) {
         ArrivingRequest arriving = permit.arrivingRequest();
-        if (arriving == null) {
+        if (arriving == null || !waitsForMemory()) {
             call.setMemoryState(Call.MemoryState.UNRESERVED);
         } else if (arriving.reserveOrWait(length, connectionBytes)) {
             call.setMemoryState(Call.MemoryState.RESERVED);
@@ -158,7 +207,7 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
      * @param next runs after a wait, unless the call has ended
      */
     public final boolean takeEarlyTurnOrWait(int length, Runnable next) {
-        boolean hasTurn = takeEarlyTurnOrWait(length);
+        boolean hasTurn = passLoginAndTurnOrWait(length);
         if (!hasTurn) {
             afterEarlyTurn = next;
         }
@@ -199,17 +248,20 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
             return;
         }
         arriving.received(bytes);
-        // In a process with keyspaces, a long request may be refused even if it never waits for
+        // A long request may be refused even if it never waits for
         // memory, as on a stream.
-        if (permit.sharesHeap()
-                && !isRefused
-                && !waitsForMemory()
-                && announcedBytes > UNCHARGED_BYTES_MAX) {
+        if (!isRefused && !waitsForMemory() && announcedBytes > UNCHARGED_BYTES_MAX) {
             try {
                 arriving.checkRoom();
             } catch (RefusedException reason) {
                 refuseCall(reason);
             }
+        }
+    }
+
+    private void refuseIfOpen(RefusedException reason) {
+        if (!isRefused && !permit.isClosed()) {
+            refuseCall(reason);
         }
     }
 
@@ -220,6 +272,10 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
 
     @Override
     public final void onMessage(byte[] array, int offset, int length) {
+        // A compressed request, and one from a stream of JSON, shows its length only now.
+        if (!tryPassLogin(length) && isRefused) {
+            return;
+        }
         if (tryChargeCopies != null && !tryChargeCopies.test(length)) {
             return;
         }
@@ -228,7 +284,7 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
             // The request has left the network's buffers, so release the charge for them.
             arriving.releaseUnreservedBytes();
         }
-        if (!isRefused && (!permit.sharesHeap() || tryChargeRest(length))) {
+        if (!isRefused && (length <= UNCHARGED_BYTES_MAX || tryChargeRest(length))) {
             received(array, offset, length);
         }
     }

@@ -1,6 +1,5 @@
 package dev.plinth.server.clients.call;
 
-import dev.plinth.server.clients.budget.ArrivingRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.encoding.Backpressure;
 import dev.plinth.server.clients.encoding.ErrorMapping;
@@ -129,7 +128,7 @@ public final class SingleRequest extends RequestReader {
     }
 
     @Override
-    boolean waitsForMemory() {
+    protected boolean waitsForMemory() {
         return method.waitsForMemory();
     }
 
@@ -187,12 +186,7 @@ public final class SingleRequest extends RequestReader {
 
     @Override
     public void onHalfClose() {
-        ArrivingRequest arriving = permit.arrivingRequest();
-        if (arriving != null) {
-            // The client has nothing more to send, so the budget need not check that it keeps
-            // sending.
-            arriving.markComplete();
-        }
+        markRequestComplete();
         if (length < 0) {
             fail(Status.INTERNAL.withDescription("Half-closed without a request"));
         } else if (executor == null) {

@@ -158,7 +158,6 @@ public final class Fairness {
      */
     private static List<String> labels(List<String> names) {
         String user = names.getLast();
-        String cut = user.substring(0, Math.min(user.length(), NAME_CHARS_MAX));
-        return List.of(names.getFirst(), SafeText.of(cut));
+        return List.of(names.getFirst(), SafeText.of(SafeText.cutName(user, NAME_CHARS_MAX)));
     }
 }

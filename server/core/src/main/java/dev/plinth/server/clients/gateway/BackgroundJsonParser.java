@@ -1,6 +1,6 @@
 package dev.plinth.server.clients.gateway;
 
-import com.google.protobuf.Message;
+import com.google.protobuf.ByteString;
 import dev.plinth.server.clients.json.JsonSyntaxException;
 import dev.plinth.server.error.EtcdError;
 import io.grpc.Status;
@@ -15,16 +15,21 @@ import org.jspecify.annotations.Nullable;
  * there, and all other connections would wait behind them.
  */
 final class BackgroundJsonParser {
+    /** Converts a document to the protobuf encoding of its request. */
+    interface Parser {
+        ByteString encode(byte[] document) throws JsonSyntaxException;
+    }
+
     private static final Status FAULT = Status.INTERNAL.withDescription("cannot read the request");
 
     private final Executor loop;
-    private final Consumer<Message> onParsed;
+    private final Consumer<ByteString> onParsed;
     private final Consumer<Status> onFailed;
     private volatile byte @Nullable [] text;
 
     /** The two callbacks run on the loop. */
     BackgroundJsonParser(
-            byte[] text, Executor loop, Consumer<Message> onParsed, Consumer<Status> onFailed) {
+            byte[] text, Executor loop, Consumer<ByteString> onParsed, Consumer<Status> onFailed) {
         this.text = text;
         this.loop = loop;
         this.onParsed = onParsed;
@@ -32,9 +37,9 @@ final class BackgroundJsonParser {
     }
 
     /** Starts the parsing on {@code pool}. Call this on the event loop. */
-    void parseOn(Executor pool, JsonDialect dialect, Message prototype) {
+    void parseOn(Executor pool, Parser parser) {
         try {
-            pool.execute(() -> parse(dialect, prototype));
+            pool.execute(() -> parse(parser));
         } catch (RejectedExecutionException _) {
             onFailed.accept(EtcdError.STOPPED.status());
         }
@@ -48,7 +53,7 @@ final class BackgroundJsonParser {
         text = null;
     }
 
-    private void parse(JsonDialect dialect, Message prototype) {
+    private void parse(Parser parser) {
         byte[] present = text;
         if (present == null) {
             return;
@@ -56,17 +61,17 @@ final class BackgroundJsonParser {
         // This stays the outcome if the parser throws something unexpected.
         Runnable next = () -> onFailed.accept(FAULT);
         try {
-            Message request = dialect.parse(present, prototype);
+            ByteString request = parser.encode(present);
             next = () -> deliver(request);
         } catch (JsonSyntaxException e) {
-            next = () -> onFailed.accept(Status.INVALID_ARGUMENT.withDescription(e.getMessage()));
+            next = () -> onFailed.accept(e.status());
         } finally {
             drop();
             onLoop(next);
         }
     }
 
-    private void deliver(Message request) {
+    private void deliver(ByteString request) {
         try {
             onParsed.accept(request);
         } catch (RuntimeException | Error fault) {

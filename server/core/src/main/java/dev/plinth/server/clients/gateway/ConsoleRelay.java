@@ -131,14 +131,14 @@ public final class ConsoleRelay implements DispatchedHttp {
     }
 
     private void relayCall(
-            MethodDescriptor<Message, Message> method, String document, HttpResponder response) {
+            MethodDescriptor<Message, Message> method, byte[] document, HttpResponder response) {
         try {
             var requestMarshaller =
                     (MethodDescriptor.PrototypeMarshaller<Message>) method.getRequestMarshaller();
             Message result =
                     member.call(
                             method,
-                            JsonMapping.parseWithProtobuf(
+                            JsonMapping.parse(
                                     document,
                                     Objects.requireNonNull(
                                             requestMarshaller.getMessagePrototype())));
@@ -146,7 +146,7 @@ public final class ConsoleRelay implements DispatchedHttp {
                     new JsonResponses(result.getDescriptorForType(), /* isStream= */ false, shapes);
             response.respond(HttpResponseStatus.OK, JSON, json.toJson(result.toByteArray()));
         } catch (JsonSyntaxException e) {
-            fail(response, Status.INVALID_ARGUMENT.withDescription(e.getMessage()));
+            fail(response, e.status());
         } catch (StatusException e) {
             fail(response, e.getStatus());
         } catch (IOException | RuntimeException e) {
@@ -191,7 +191,7 @@ public final class ConsoleRelay implements DispatchedHttp {
                         response,
                         Status.RESOURCE_EXHAUSTED.withDescription("the request is too large"));
             } else {
-                background.execute(() -> relayCall(method, document.toString(UTF_8), response));
+                background.execute(() -> relayCall(method, document.toByteArray(), response));
             }
         }
 

@@ -1,7 +1,9 @@
 package dev.plinth.server.clients.gateway;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.server.clients.call.LoginRequirement;
 import dev.plinth.server.clients.encoding.EncodedResponse;
 import dev.plinth.server.clients.http.Exchange;
 import dev.plinth.server.clients.http.HttpResponder;
@@ -42,6 +44,9 @@ final class GatewayCall implements Exchange {
 
     /** Responses with a larger encoded size are not converted on the event loop. */
     private static final int SHORT_BYTES_MAX = 16 << 10;
+
+    /** Every store charges the buffer of a web socket's frame above this size. */
+    private static final int USUAL_FRAME_BYTES_MAX = 16 << 10;
 
     private static final byte[] EMPTY_REQUEST = JsonMapping.utf8("{}");
 
@@ -135,11 +140,8 @@ final class GatewayCall implements Exchange {
         this.isServerStreaming = !method.getType().serverSendsOneMessage();
         this.takesEarlyTurn =
                 !isServerStreaming && KVGrpc.SERVICE_NAME.equals(method.getServiceName());
-        this.splitter =
-                new JsonSplitter(
-                        documentBytesMax(messageBytesMax),
-                        policy.jsonValuesMax(),
-                        this::onDocument);
+        this.splitter = new JsonSplitter(documentBytesMax(messageBytesMax), this::onDocument);
+
         this.requestPrototype =
                 Objects.requireNonNull(
                         ((PrototypeMarshaller<Message>) method.getRequestMarshaller())
@@ -170,7 +172,7 @@ final class GatewayCall implements Exchange {
                 splitter.feedFirst(bytes);
             }
         } catch (JsonSyntaxException e) {
-            failMalformed(e);
+            fail(e.status());
         } finally {
             if (isOver) {
                 splitter.discard();
@@ -180,8 +182,10 @@ final class GatewayCall implements Exchange {
 
     @Override
     public void buffered(int bytes) {
-        if (policy.chargesBuffers() && !isOver) {
-            bodyMemory.chargeFrame(bytes, bodyOwner);
+        if (!isOver) {
+            // A short frame, such as a lease's renewal, is never refused in the main store.
+            boolean isCharged = policy.chargesBuffers() || bytes > USUAL_FRAME_BYTES_MAX;
+            bodyMemory.chargeFrame(isCharged ? bytes : 0, bodyOwner);
         }
     }
 
@@ -213,7 +217,9 @@ final class GatewayCall implements Exchange {
     private final class BodyOwner implements BodyMemory.Owner {
         @Override
         public boolean takeEarlyTurnOrWait(int bytes, Runnable next) {
-            return !takesEarlyTurn || startedCall().takeEarlyTurnOrWait(bytes, next);
+            // A long body needs a login, which the call checks in the same step.
+            boolean startsEarly = takesEarlyTurn || bytes > LoginRequirement.ANONYMOUS_BYTES_MAX;
+            return !startsEarly || startedCall().takeEarlyTurnOrWait(bytes, next);
         }
 
         @Override
@@ -236,15 +242,6 @@ final class GatewayCall implements Exchange {
             fail(status);
             responder.resumeReading();
         }
-    }
-
-    private void failMalformed(JsonSyntaxException e) {
-        Status status =
-                splitter.isTooLarge()
-                        ? Status.RESOURCE_EXHAUSTED.withDescription(
-                                "grpc: received message larger than max (" + e.getMessage() + ")")
-                        : Status.INVALID_ARGUMENT.withDescription(e.getMessage());
-        fail(status);
     }
 
     /** Receives each complete JSON document of the body from the splitter. */
@@ -275,7 +272,7 @@ final class GatewayCall implements Exchange {
                 splitter.end();
             }
         } catch (JsonSyntaxException e) {
-            failMalformed(e);
+            fail(e.status());
             return;
         }
         if (!isClientStreaming) {
@@ -284,7 +281,7 @@ final class GatewayCall implements Exchange {
             if (text.length > JsonSplitter.SMALL_BYTES) {
                 longDocument =
                         new BackgroundJsonParser(text, loop, this::sendSingleRequest, this::fail);
-                longDocument.parseOn(parsers, dialect, requestPrototype);
+                longDocument.parseOn(parsers, this::encode);
                 return;
             }
             send(text);
@@ -299,22 +296,28 @@ final class GatewayCall implements Exchange {
     }
 
     /** Sends the single request, and ends the requests. */
-    private void sendSingleRequest(Message request) {
+    private void sendSingleRequest(ByteString request) {
         send(request);
         endRequests();
     }
 
     private void send(byte[] text) {
         try {
-            send(dialect.parse(text, requestPrototype));
+            send(encode(text));
         } catch (JsonSyntaxException e) {
-            failMalformed(e);
+            fail(e.status());
         }
     }
 
-    private void send(Message request) {
-        if (request.getSerializedSize() > messageBytesMax) {
-            fail(Call.tooLarge(request.getSerializedSize(), messageBytesMax));
+    /** Any thread may call this. */
+    private ByteString encode(byte[] text) throws JsonSyntaxException {
+        return dialect.encode(
+                text, requestPrototype.getDescriptorForType(), documentBytesMax(messageBytesMax));
+    }
+
+    private void send(ByteString request) {
+        if (request.size() > messageBytesMax) {
+            fail(Call.tooLarge(request.size(), messageBytesMax));
         } else if (!isOver) {
             startedCall().sendRequest(request);
         }

@@ -116,8 +116,7 @@ public final class HttpGateway implements DispatchedHttp {
      */
     public static void warmUp() throws IOException {
         try {
-            // Our fast reader gives up at the number 1e1, so protobuf's JSON parser runs too.
-            byte[] request = JsonMapping.utf8("{\"key\":\"aw==\",\"limit\":1e1}");
+            byte[] request = JsonMapping.utf8("{\"key\":\"aw==\",\"limit\":1}");
             var _ = JsonMapping.parse(request, RangeRequest.getDefaultInstance());
         } catch (JsonSyntaxException e) {
             throw new IOException(e);

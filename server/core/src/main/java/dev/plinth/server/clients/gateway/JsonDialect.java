@@ -1,12 +1,12 @@
 package dev.plinth.server.clients.gateway;
 
-import com.google.protobuf.Message;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.Descriptor;
 import dev.plinth.server.clients.json.JsonMapping;
 import dev.plinth.server.clients.json.JsonSyntaxException;
 import dev.plinth.text.JsonStrings;
 import io.grpc.Status;
 import io.netty.handler.codec.http.HttpResponseStatus;
-import java.util.Objects;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -21,8 +21,8 @@ record JsonDialect(BooleanSupplier isEtcd35) {
     /** The dialect of etcd 3.6 and later. */
     static final JsonDialect CURRENT = new JsonDialect(() -> false);
 
-    Message parse(byte[] document, Message prototype) throws JsonSyntaxException {
-        return JsonMapping.parse(document, prototype, isEtcd35);
+    ByteString encode(byte[] document, Descriptor type, int bytesMax) throws JsonSyntaxException {
+        return JsonMapping.encode(document, type, bytesMax, isEtcd35);
     }
 
     HttpResponseStatus httpStatus(Status status) {
@@ -44,7 +44,7 @@ record JsonDialect(BooleanSupplier isEtcd35) {
         if (!isEtcd35.getAsBoolean()) {
             return JsonMapping.utf8(current);
         }
-        String text = JsonStrings.quote(Objects.requireNonNullElse(status.getDescription(), ""));
+        String text = JsonMapping.errorText(status);
         // Insert the field before the others, in place of their opening brace.
         return JsonMapping.utf8("{\"error\":" + text + "," + current.substring(1));
     }

@@ -9,6 +9,7 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.WireFormat;
 import dev.plinth.server.clients.json.JsonShape.Field;
+import dev.plinth.server.state.apply.RequestValidator;
 import dev.plinth.text.JsonStrings;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -26,7 +27,8 @@ import java.util.Locale;
  * together; all messages of this server are canonical. Not thread-safe.
  */
 final class JsonResponseWriter extends OutputStream {
-    private static final int DEPTH_MAX = 100;
+    /** A response nests its messages like its request, and adds the level of the pairs. */
+    private static final int DEPTH_MAX = RequestValidator.NESTED_MESSAGES_MAX + 1;
 
     /**
      * While {@link #held} has an incomplete field, new input is appended to it in steps of this

@@ -11,9 +11,7 @@ import java.util.function.Consumer;
  *
  * <p>This is a pushdown automaton on bytes: one state, and a stack with an entry for each open
  * bracket, limited in depth. It keeps the current document in memory, so a document's size is
- * limited too. The number of its values is limited because protobuf's parser needs over 100 bytes
- * for each value, even for a value of three bytes. The splitter's owner must call {@link #discard}
- * in the end. Not thread-safe.
+ * limited too. The splitter's owner must call {@link #discard} in the end. Not thread-safe.
  */
 public final class JsonSplitter {
     /** A document up to this size needs no memory besides that of the splitter. */
@@ -41,7 +39,7 @@ public final class JsonSplitter {
     }
 
     private final int documentBytesMax;
-    private final long valuesMax;
+
     private final Consumer<byte[]> onDocument;
     private final DocumentBuffer document = new DocumentBuffer();
 
@@ -52,13 +50,13 @@ public final class JsonSplitter {
     private final BitSet inObject = new BitSet();
 
     private int depth;
-    private int values;
+
     private State state = State.VALUE;
     private boolean stringIsKey;
     private int hexDigitsLeft;
     private String literal = "";
     private int literalAt;
-    private boolean tooLarge;
+
     private boolean hasCompletedDocument;
 
     /** Whether a complete document is passed on only at {@link #end}; see {@link #feedFirst}. */
@@ -67,8 +65,8 @@ public final class JsonSplitter {
     /** Whether a complete document is waiting for {@link #end}. */
     private boolean hasKeptDocument;
 
-    public JsonSplitter(int documentBytesMax, long valuesMax, Consumer<byte[]> onDocument) {
-        this.valuesMax = valuesMax;
+    public JsonSplitter(int documentBytesMax, Consumer<byte[]> onDocument) {
+
         this.documentBytesMax = documentBytesMax;
         this.onDocument = onDocument;
     }
@@ -112,13 +110,8 @@ public final class JsonSplitter {
         document.clear();
         state = State.VALUE;
         depth = 0;
-        values = 0;
-        hasKeptDocument = false;
-    }
 
-    /** Whether a document exceeded the limit of its size or of its values. */
-    public boolean isTooLarge() {
-        return tooLarge;
+        hasKeptDocument = false;
     }
 
     private void feed(ByteBuf bytes, boolean onlyFirst) throws JsonSyntaxException {
@@ -159,8 +152,8 @@ public final class JsonSplitter {
             return;
         }
         if (document.size() >= documentBytesMax) {
-            tooLarge = true;
-            throw new JsonSyntaxException("document larger than " + documentBytesMax + " bytes");
+            throw JsonSyntaxException.tooLarge(
+                    "document larger than " + documentBytesMax + " bytes");
         }
         document.add(b);
         step((char) (b & 0xff));
@@ -231,10 +224,7 @@ public final class JsonSplitter {
     }
 
     private void beginValue(char c) throws JsonSyntaxException {
-        if (++values > valuesMax) {
-            tooLarge = true;
-            throw new JsonSyntaxException("document with more than " + valuesMax + " values");
-        }
+
         switch (c) {
             case '{' -> push(/* isObject= */ true, State.FIRST_KEY);
             case '[' -> push(/* isObject= */ false, State.FIRST_ELEMENT);
@@ -352,7 +342,7 @@ public final class JsonSplitter {
         return b == ' ' || b == '\t' || b == '\r' || b == '\n';
     }
 
-    private static boolean isNumberByte(byte b) {
+    static boolean isNumberByte(byte b) {
         return (b >= '0' && b <= '9') || b == '-' || b == '+' || b == '.' || b == 'e' || b == 'E';
     }
 

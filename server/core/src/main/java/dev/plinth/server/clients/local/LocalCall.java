@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.local;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.MessageLite;
 import dev.plinth.server.clients.call.Client;
@@ -66,7 +67,7 @@ public final class LocalCall extends Call {
     private final AtomicInteger wantedRequests = new AtomicInteger();
 
     // Only the loop uses these fields.
-    private final ArrayDeque<MessageLite> requests = new ArrayDeque<>(1);
+    private final ArrayDeque<Request> requests = new ArrayDeque<>(1);
     private Listener listener = Listener.NONE;
     private @Nullable Future<?> timer;
     private boolean isHalfClosePending;
@@ -157,9 +158,31 @@ public final class LocalCall extends Call {
         }
     }
 
+    /** A request that is written only when the service asks for it, straight into its array. */
+    private record Request(int length, Writer writer) {}
+
+    private interface Writer {
+        void writeTo(byte[] array, int offset) throws IOException;
+    }
+
     public void sendRequest(MessageLite request) {
-        if (request.getSerializedSize() > entry.messageBytesMax()) {
-            cancel(tooLarge(request.getSerializedSize(), entry.messageBytesMax()));
+        int length = request.getSerializedSize();
+        send(
+                new Request(
+                        length,
+                        (array, offset) ->
+                                request.writeTo(
+                                        CodedOutputStream.newInstance(array, offset, length))));
+    }
+
+    /** Sends a request that is encoded already. */
+    public void sendRequest(ByteString encoded) {
+        send(new Request(encoded.size(), encoded::copyTo));
+    }
+
+    private void send(Request request) {
+        if (request.length() > entry.messageBytesMax()) {
+            cancel(tooLarge(request.length(), entry.messageBytesMax()));
         } else if (finalStatus == null) {
             requests.add(request);
             deliverEvents();
@@ -270,12 +293,12 @@ public final class LocalCall extends Call {
         return true;
     }
 
-    private void deliverRequest(MessageLite request) {
-        int length = request.getSerializedSize();
+    private void deliverRequest(Request request) {
+        int length = request.length();
         byte[] array = listener.allocateArray(length);
         int offset = listener.offsetFor(length);
         try {
-            request.writeTo(CodedOutputStream.newInstance(array, offset, length));
+            request.writer().writeTo(array, offset);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

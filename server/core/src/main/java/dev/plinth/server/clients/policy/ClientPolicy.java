@@ -9,17 +9,14 @@ import dev.plinth.server.state.result.RefusedException;
 
 /**
  * The limits that one store sets for its clients. The services ask this policy, and never check
- * what kind of store they serve. The default methods are the main store's rules, which refuse
- * nothing. Keyspaces override them.
+ * what kind of store they serve. The default methods refuse nothing. {@link MainStorePolicy}
+ * overrides a few of them, and keyspaces most.
  *
  * <p>A policy refuses calls before they are proposed. It never decides about an entry of the log,
  * because members may have different limits. Any thread may call it.
  */
 public interface ClientPolicy {
-    /**
-     * Adds no limit. The main store's user root is the cluster's operator, who may fill the heap as
-     * in etcd.
-     */
+    /** Adds no limit, for a member without a memory budget. */
     ClientPolicy UNLIMITED = new ClientPolicy() {};
 
     /** Refuses a valid transaction that could take too long to apply. */
@@ -53,18 +50,22 @@ public interface ClientPolicy {
         return () -> {};
     }
 
+    /**
+     * Reserves the heap that a write's new prefix quotas will take.
+     *
+     * @return a task that the caller must run once, when the call has ended
+     */
+    default Runnable reservePrefixQuotas(long bytes) throws RefusedException {
+        return () -> {};
+    }
+
     /** Whether {@link #reserveSetting} would refuse even one more user. */
     default boolean areSettingsFull() {
         return false;
     }
 
-    /** How many values a JSON document may have. */
-    default long jsonValuesMax() {
-        return Long.MAX_VALUE;
-    }
-
     /**
-     * Whether buffers are charged to the memory budget too: those for snapshots, reports, web
+     * Whether buffers are charged to the memory budget too: those for snapshots, reports, short web
      * socket frames and JSON streams. By default they are not, because a backup of the main store
      * must work even if clients have used up the budget.
      */

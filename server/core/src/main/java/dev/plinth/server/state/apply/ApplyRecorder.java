@@ -17,7 +17,9 @@ import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
 import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Clock;
+import java.util.HashSet;
 import java.util.Locale;
+import java.util.Set;
 
 /**
  * Records what was applied and how long it took. It updates metrics and logs requests that were
@@ -33,6 +35,10 @@ public final class ApplyRecorder {
      */
     private static final int FIELDS = 2048;
 
+    /** This many disarmed alarms stay in the metrics, with the value 0. */
+    private static final int DISARMED_ALARMS_MAX = 64;
+
+    private final Set<String> disarmedAlarms = new HashSet<>();
     private final Clock clock;
     private final RemoteWriteCounter remoteWrites = new RemoteWriteCounter();
     private final long slowNanos;
@@ -227,8 +233,20 @@ public final class ApplyRecorder {
                         ? String.valueOf(alarm.getAlarmValue())
                         : alarm.getAlarm().name();
         String member = Long.toHexString(alarm.getMemberID());
-        alarms.with(member, type).set(isActive ? 1 : 0);
+        if (isActive || keepsDisarmed(member + " " + type)) {
+            alarms.with(member, type).set(isActive ? 1 : 0);
+        } else {
+            alarms.remove(member, type);
+        }
         log.warn(isActive ? "alarm raised" : "alarm disarmed", "alarm", type, "from", member);
+    }
+
+    /** Whether a disarmed alarm keeps its series. Clients can name any member in an alarm. */
+    private boolean keepsDisarmed(String alarm) {
+        if (disarmedAlarms.size() < DISARMED_ALARMS_MAX) {
+            disarmedAlarms.add(alarm);
+        }
+        return disarmedAlarms.contains(alarm);
     }
 
     void recordLeaseGrant(long ttlSeconds) {

@@ -147,22 +147,12 @@ final class CancelledCallsTest {
     void longReadsInABarrierStayWithinTheBudget(boolean isKeyspace) {
         if (isKeyspace) {
             becomeKeyspace();
-        } else {
-            shareTheProcess();
         }
         for (int i = 0; i < 30; i++) {
             send(KVGrpc.getRangeMethod(), LONG_READ).cancel();
         }
         assertThat(around.member.late.size()).isBetween(3, 10);
         endBarriers(/* hasLeader= */ false);
-        assertNothingIsCharged();
-    }
-
-    @Test
-    void clusterWithoutKeyspacesRefusesNothingMore() {
-        for (int i = 0; i < 30; i++) {
-            assertThat(send(KVGrpc.getRangeMethod(), LONG_READ).hasEnded()).isFalse();
-        }
         assertNothingIsCharged();
     }
 

@@ -18,6 +18,7 @@ import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.policy.LimitedCalls;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.BarrierCallback;
+import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.testing.FakeMember;
@@ -207,7 +208,7 @@ final class LateTokenTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void unfinishedMessagesOnStreamsAreRefusedOnlyInAKeyspace(boolean isKeyspace) {
+    void unfinishedLongMessagesOnStreamsAreLimited(boolean isKeyspace) {
         if (isKeyspace) {
             around.usePolicy(new LimitedCalls(Integer.MAX_VALUE));
         }
@@ -220,7 +221,7 @@ final class LateTokenTest {
             FakeCall second = begin(method, 400_000);
             FakeCall usual = begin(method, 2000);
             assertThat(first.hasEnded()).isFalse();
-            assertThat(second.hasEnded()).isEqualTo(isKeyspace);
+            assertThat(second.hasEnded()).isTrue();
             assertThat(usual.hasEnded()).isFalse();
             List.of(first, second, usual).forEach(FakeCall::cancel);
             assertThat(memory.chargedBytes(Use.REQUESTS)).isZero();
@@ -234,5 +235,17 @@ final class LateTokenTest {
         call.listener.onBytesArrived(length - 2);
         call.listener.onBytesArrived(1);
         return call;
+    }
+
+    @Test
+    void longRequestIsNotReadUntilItsTokenIsKnown() {
+        FakeCall call = open(KVGrpc.getPutMethod());
+
+        assertThat(call.listener.onLengthAnnounced(100_000, () -> 0))
+                .isEqualTo(Call.MemoryState.AWAITED);
+        assertThat(memory.chargedBytes(Use.REQUESTS)).isZero();
+
+        member.late.getFirst().failed(RefusedException.of(EtcdError.TIMEOUT));
+        assertThat(call.end().getDescription()).isEqualTo(EtcdError.INVALID_AUTH_TOKEN.text());
     }
 }

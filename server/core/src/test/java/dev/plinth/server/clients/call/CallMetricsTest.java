@@ -13,6 +13,8 @@ import dev.plinth.server.rpc.Headers;
 import dev.plinth.server.rpc.Meter;
 import dev.plinth.server.testing.TestClock;
 import io.grpc.Status;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
 
@@ -76,5 +78,31 @@ class CallMetricsTest {
         meter.onCallStarted(Headers.NONE).onCallEnded(Status.OK);
         assertThat(ExpositionFormat.PROMETHEUS.write(metrics))
                 .containsPattern("grpc_server_handled_total.*\"OK\".*Report.* 2\n");
+    }
+
+    @Test
+    void longAndUnprintableVersionsHaveShortAndDifferentLabels() {
+        String start = "v".repeat(100_000);
+        Meter put = calls.meterFor(KVGrpc.getPutMethod());
+        for (String version : List.of(start + 1, start + 2, "þ", "ÿ", "3.7")) {
+            var _ = put.onCallStarted(Headers.of(List.of("client-api-version", version)));
+        }
+
+        assertThat(ExpositionFormat.PROMETHEUS.write(metrics).lines())
+                .filteredOn(line -> line.contains("client_api_version="))
+                .hasSize(5)
+                .allMatch(line -> line.length() < 200 && line.endsWith(" 1"));
+    }
+
+    @Test
+    void noLabelIsKeptAtAnyLength() {
+        String start = "v".repeat(100_000);
+        metrics.gauges("kept", "", "name").with(start + 1).set(1);
+        metrics.gauges("read", "", "name", () -> Map.of(start + 1, 1.0, start + 2, 2.0));
+
+        assertThat(ExpositionFormat.PROMETHEUS.write(metrics).lines())
+                .filteredOn(line -> line.contains("vvv...#"))
+                .hasSize(3)
+                .allMatch(line -> line.length() < 1100);
     }
 }

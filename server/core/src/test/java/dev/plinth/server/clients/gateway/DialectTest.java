@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.Message;
 import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.server.clients.json.JsonMapping;
 import dev.plinth.server.clients.json.JsonSyntaxException;
 import io.grpc.Status;
 import org.junit.jupiter.api.Test;
@@ -20,9 +21,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 class DialectTest {
     private static final JsonDialect OLD = new JsonDialect(() -> true);
 
-    private static Message parse(JsonDialect dialect, String document) throws JsonSyntaxException {
-        return dialect.parse(
-                document.replace('\'', '"').getBytes(UTF_8), TxnRequest.getDefaultInstance());
+    private static Message parse(JsonDialect dialect, String document) throws Exception {
+        return TxnRequest.parseFrom(
+                dialect.encode(
+                        JsonMapping.utf8(document.replace('\'', '"')),
+                        TxnRequest.getDescriptor(),
+                        Integer.MAX_VALUE));
     }
 
     private static String text(byte[] json) {

@@ -34,10 +34,6 @@ final class GatewayMemoryTest {
 
     private static final ClientPolicy STRICT =
             new ClientPolicy() {
-                @Override
-                public long jsonValuesMax() {
-                    return 73_728;
-                }
 
                 @Override
                 public boolean chargesBuffers() {
@@ -142,21 +138,13 @@ final class GatewayMemoryTest {
     }
 
     @Test
-    void valuesOfEachDocumentAreLimited() {
-        Stream stream = new Stream().send(withValues(73_728)).send(withValues(73_728));
-        assertThat(stream.response.text()).isEmpty();
-        assertThat(stream.send(withValues(73_729)).response.text())
-                .contains("\"code\":8", "document with more than 73728 values");
-    }
-
-    @Test
-    void mainStoreTakesAnyNumberOfValues() {
-        Stream stream = new Stream(ClientPolicy.UNLIMITED);
+    void unknownFieldsMayHaveAnyNumberOfValues() {
+        Stream stream = new Stream();
         assertThat(stream.send(withValues(108_000)).served).hasSize(1);
     }
 
     @Test
-    void unfinishedFramesOfAKeyspaceAreLimited() {
+    void unfinishedFramesAreLimited() {
         Stream first = new Stream();
         Stream second = new Stream();
         Stream main = new Stream(ClientPolicy.UNLIMITED);
@@ -167,7 +155,7 @@ final class GatewayMemoryTest {
         }
         assertThat(first.response.text()).isEmpty();
         assertThat(second.response.text()).contains("memory budget exceeded");
-        assertThat(main.response.text()).isEmpty();
+        assertThat(main.response.text()).contains("memory budget exceeded");
         assertThat(charged()).isEqualTo(512 << 10);
         first.call.aborted();
         assertThat(charged()).isZero();

@@ -50,10 +50,4 @@ class JsonMappingTest {
         TxnRequest txn = (TxnRequest) parse(document.replace('\'', '"'));
         assertThat(txn.getCompareCount()).isEqualTo(2);
     }
-
-    @Test
-    void depthIsBounded() {
-        String document = "{\"success\":[{\"request_txn\":".repeat(200) + "{}" + "}]}".repeat(200);
-        assertThatThrownBy(() -> parse(document)).isInstanceOf(JsonSyntaxException.class);
-    }
 }

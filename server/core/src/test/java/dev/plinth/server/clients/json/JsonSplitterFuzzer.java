@@ -7,19 +7,24 @@ import com.google.gson.Strictness;
 import com.google.gson.stream.JsonReader;
 import com.google.gson.stream.JsonToken;
 import com.google.protobuf.Message;
+import com.google.protobuf.util.JsonFormat;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
 import java.io.StringReader;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 
 /**
  * The splitter must find the same in a body however it arrives, and pass on only whole documents.
- * Both readers must find the same request in those.
+ * Our reader and the library must find the same request in those.
  */
 public final class JsonSplitterFuzzer {
     private static final int DOCUMENT_BYTES_MAX = 1500;
+
+    private static final int LIBRARY_DEPTH_MAX = 100;
+    private static final Pattern LINE_BREAK = Pattern.compile("\\\\(?:[rn]|u000[aAdD])");
 
     private JsonSplitterFuzzer() {}
 
@@ -40,21 +45,30 @@ public final class JsonSplitterFuzzer {
         }
     }
 
-    /** Returns how many documents of a body the quick reader has read. */
+    /**
+     * Returns how many documents of a body our reader has accepted. The library accepts more, such
+     * as a field that appears twice, but neither line breaks in base64 nor deep documents.
+     */
     static int compareReaders(String body, Message prototype) {
         byte[] bytes = body.getBytes(UTF_8);
         int read = 0;
         for (String document : split(bytes, bytes.length, Integer.MAX_VALUE).documents()) {
-            Message usual = FastRequestReader.read(document.getBytes(UTF_8), prototype);
-            if (usual != null) {
-                read++;
-                try {
-                    assertThat(usual)
-                            .as(document)
-                            .isEqualTo(JsonMapping.parseWithProtobuf(document, prototype));
-                } catch (JsonSyntaxException e) {
-                    throw new AssertionError("only the library refuses " + document, e);
-                }
+            Message ours;
+            try {
+                ours = JsonMapping.parse(document.getBytes(UTF_8), prototype);
+            } catch (JsonSyntaxException _) {
+                continue;
+            }
+            read++;
+            Message.Builder library = prototype.newBuilderForType();
+            try {
+                JsonFormat.parser().ignoringUnknownFields().merge(document, library);
+                assertThat(ours).as(document).isEqualTo(library.build());
+            } catch (IOException e) {
+                long brackets = document.chars().filter(c -> c == '[' || c == '{').count();
+                assertThat(LINE_BREAK.matcher(document).find() || brackets > LIBRARY_DEPTH_MAX)
+                        .as("only the library refuses %s: %s", document, e)
+                        .isTrue();
             }
         }
         return read;
@@ -67,8 +81,7 @@ public final class JsonSplitterFuzzer {
     private static Split split(byte[] body, int pieceBytes, int bytesMax) {
         List<String> documents = new ArrayList<>();
         JsonSplitter splitter =
-                new JsonSplitter(
-                        bytesMax, bytesMax, bytes -> documents.add(new String(bytes, UTF_8)));
+                new JsonSplitter(bytesMax, bytes -> documents.add(new String(bytes, UTF_8)));
         try {
             for (int at = 0; at < body.length; at += pieceBytes) {
                 splitter.feed(

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.grpc.Status;
 import io.netty.buffer.Unpooled;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,8 +16,7 @@ class JsonSplitterTest {
 
     private final List<String> documents = new ArrayList<>();
     private final JsonSplitter splitter =
-            new JsonSplitter(
-                    BYTES_MAX, BYTES_MAX, bytes -> documents.add(new String(bytes, UTF_8)));
+            new JsonSplitter(BYTES_MAX, bytes -> documents.add(new String(bytes, UTF_8)));
 
     private void feed(String text) throws JsonSyntaxException {
         splitter.feed(Unpooled.wrappedBuffer(text.getBytes(UTF_8)));
@@ -100,9 +100,11 @@ class JsonSplitterTest {
         String largest = '"' + "x".repeat(BYTES_MAX - 2) + '"';
         feed(largest + largest);
         assertThat(documents).containsExactly(largest, largest);
-        assertThat(splitter.isTooLarge()).isFalse();
         assertThatThrownBy(() -> feed('"' + "x".repeat(BYTES_MAX - 1) + '"'))
-                .isInstanceOf(JsonSyntaxException.class);
-        assertThat(splitter.isTooLarge()).isTrue();
+                .isInstanceOfSatisfying(
+                        JsonSyntaxException.class,
+                        e ->
+                                assertThat(e.status().getCode())
+                                        .isEqualTo(Status.Code.RESOURCE_EXHAUSTED));
     }
 }

@@ -2,13 +2,27 @@ package dev.plinth.server.state.apply;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
+import dev.plinth.api.authpb.Permission;
+import dev.plinth.api.etcdserverpb.AuthRoleGrantPermissionRequest;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.api.etcdserverpb.MemberAddRequest;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RequestOp;
+import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.server.observability.Buckets;
+import dev.plinth.server.observability.ExpositionFormat;
 import java.nio.file.Path;
+import java.util.Collections;
+import java.util.List;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Checks the label {@code success} of applied transactions. The comparison with etcd 3.5 must
@@ -52,5 +66,59 @@ final class ApplyRecorderTest {
                 .histograms(name, "", Buckets.doubling(1, 1), "version", "op", "success")
                 .with("v3", "Txn", String.valueOf(isSuccess))
                 .count();
+    }
+
+    @Test
+    void disarmedAlarmsDoNotPileUpInTheMetrics(@TempDir Path folder) throws Exception {
+        try (ApplierFixture member = new ApplierFixture(folder)) {
+            for (int id = 1; id <= 100; id++) {
+                apply(member, "alarm { action: ACTIVATE alarm: NOSPACE memberID: " + id + " }");
+                apply(member, "alarm { action: DEACTIVATE alarm: NOSPACE memberID: " + id + " }");
+            }
+
+            assertThat(ExpositionFormat.PROMETHEUS.write(member.metrics).lines())
+                    .filteredOn(line -> line.startsWith("etcd_debugging_server_alarms{"))
+                    .hasSize(64)
+                    .allMatch(line -> line.endsWith(" 0"));
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "key: 'a\\001' range_end: 'b' limit: 3 sort_order: DESCEND keys_only: true",
+                "key: 'a' sort_target: 9"
+            })
+    void shortRequestIsLoggedInProtobufsTextFormat(String text) throws Exception {
+        assertThat(RequestText.oneLine(TextFormat.parse(text, RangeRequest.class)))
+                .isEqualTo(text.replace(": ", ":").replace('\'', '"'));
+    }
+
+    @Test
+    void longRequestIsCutInTheLog() {
+        ByteString key = ByteString.copyFrom(new byte[1 << 20]);
+        TxnRequest wide = TxnRequest.getDefaultInstance();
+        for (int level = 0; level < 4; level++) {
+            RequestOp nested = RequestOp.newBuilder().setRequestTxn(wide).build();
+            wide = TxnRequest.newBuilder().addAllSuccess(Collections.nCopies(24, nested)).build();
+        }
+
+        for (Message request :
+                List.of(
+                        wide,
+                        PutRequest.newBuilder().setKey(key).build(),
+                        AuthRoleGrantPermissionRequest.newBuilder()
+                                .setPerm(Permission.newBuilder().setKey(key))
+                                .build(),
+                        MemberAddRequest.newBuilder()
+                                .addAllPeerURLs(Collections.nCopies(10_000, ""))
+                                .build())) {
+            assertThat(RequestText.oneLine(request))
+                    .hasSizeLessThan(RequestText.CHARS_MAX + 50)
+                    .endsWith(
+                            "... (cut from a request of "
+                                    + request.getSerializedSize()
+                                    + " bytes)");
+        }
     }
 }

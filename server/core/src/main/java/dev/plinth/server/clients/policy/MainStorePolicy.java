@@ -1,0 +1,70 @@
+package dev.plinth.server.clients.policy;
+
+import com.google.protobuf.MessageLite;
+import dev.plinth.mvcc.quota.NamespaceQuotas;
+import dev.plinth.server.memory.MemoryPlan;
+import dev.plinth.server.state.apply.AlarmStore;
+import dev.plinth.server.state.auth.AuthStore;
+import dev.plinth.server.state.result.RefusedException;
+
+/**
+ * The main store's limits for what stays in the heap: its settings and its simple tokens. They only
+ * keep the member alive, so they never refuse a put of an ordinary key.
+ */
+public final class MainStorePolicy implements ClientPolicy {
+    /**
+     * A prefix quota counts this many times. Each has four series in the metrics, and their page is
+     * built in memory.
+     */
+    private static final int PREFIX_QUOTA_WEIGHT = 8;
+
+    private static final String OWNER = "the cluster";
+
+    private final AuthStore auth;
+    private final SettingsLimit settings;
+    private final long tokenBytesMax;
+
+    public MainStorePolicy(
+            AuthStore auth, AlarmStore alarms, NamespaceQuotas prefixQuotas, MemoryPlan plan) {
+        this.auth = auth;
+        this.settings =
+                new SettingsLimit(
+                        auth,
+                        alarms,
+                        () -> PREFIX_QUOTA_WEIGHT * prefixQuotas.heapBytes(),
+                        plan::settingBytes,
+                        OWNER);
+        this.tokenBytesMax = plan.tokenBytes();
+    }
+
+    @Override
+    public Runnable reserveSetting(MessageLite request) throws RefusedException {
+        return settings.reserve(request);
+    }
+
+    @Override
+    public Runnable reservePrefixQuotas(long bytes) throws RefusedException {
+        return settings.reserve(PREFIX_QUOTA_WEIGHT * bytes);
+    }
+
+    @Override
+    public boolean areSettingsFull() {
+        return settings.isFull();
+    }
+
+    @Override
+    public void checkLogin() throws RefusedException {
+        if (areTokensFull()) {
+            throw SettingsLimit.refusal(
+                    "tokens of " + OWNER,
+                    auth.tokens().heapBytes(),
+                    tokenBytesMax,
+                    "reuse them, and let the others expire");
+        }
+    }
+
+    @Override
+    public boolean areTokensFull() {
+        return auth.tokens().heapBytes() >= tokenBytesMax;
+    }
+}

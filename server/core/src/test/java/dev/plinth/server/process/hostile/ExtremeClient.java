@@ -1,0 +1,284 @@
+package dev.plinth.server.process.hostile;
+
+import static dev.plinth.server.harness.RawConnection.ascii;
+import static dev.plinth.server.harness.RawConnection.bytes;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.server.clients.gateway.GatewayRoutes;
+import dev.plinth.server.harness.RawConnection;
+import dev.plinth.server.process.hostile.ExtremeRequests.Case;
+import dev.plinth.server.rpc.Call;
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.netty.NettyChannelBuilder;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.InputStream;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+
+/** Sends extreme requests and headers. Calls that do not end stay open until it is closed. */
+final class ExtremeClient implements AutoCloseable {
+    static final Metadata.Key<String> TOKEN =
+            Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER);
+
+    private static final int AT_ONCE = 32;
+    private static final int FRAME_BYTES = 16 << 10;
+
+    /** A connection takes this many calls with the longest headers. */
+    private static final int CALLS_PER_CONNECTION = 7;
+
+    /** These calls may wait for other clients, or get no response at all. */
+    private static final Set<String> WAITING_METHODS =
+            Set.of("Lock", "Campaign", "Observe", "Watch");
+
+    private static final String OPEN = "open";
+
+    private final int port;
+    private final String token;
+    private final ManagedChannel channel;
+    private final Queue<RawConnection> connections = new ConcurrentLinkedQueue<>();
+
+    /**
+     * @param token empty for a client that has not logged in
+     */
+    ExtremeClient(int port, String token) {
+        this.port = port;
+        this.token = token;
+        this.channel =
+                NettyChannelBuilder.forAddress("127.0.0.1", port)
+                        .usePlaintext()
+                        .disableRetry()
+                        .maxInboundMessageSize(Integer.MAX_VALUE)
+                        .maxInboundMetadataSize(Integer.MAX_VALUE)
+                        .build();
+    }
+
+    /** Sends the requests of a case, and returns their different outcomes. */
+    Set<String> send(Case form) throws Exception {
+        List<Callable<String>> calls =
+                IntStream.range(0, form.count())
+                        .<Callable<String>>mapToObj(number ->
+                                () -> {
+                                    byte[] request = form.request().apply(number);
+                                    return form.format() == RequestFormat.GRPC
+                                            ? call(form, request)
+                                            : post(form, request);
+                                })
+                        .toList();
+        Set<String> outcomes = new TreeSet<>();
+        try (ExecutorService threads = Executors.newFixedThreadPool(AT_ONCE)) {
+            for (Future<String> outcome : threads.invokeAll(calls)) {
+                outcomes.add(outcome.get().replaceAll("(?<!HTTP/1.1 )\\b\\d{3,}", "N"));
+            }
+        }
+        return outcomes;
+    }
+
+    private static boolean mayWait(Case form) {
+        return form.isHeld() || WAITING_METHODS.contains(form.method().getBareMethodName());
+    }
+
+    private String call(Case form, byte[] request) throws Exception {
+        ClientCall<byte[], byte[]> call =
+                channel.newCall(
+                        form.method().toBuilder(Bytes.MARSHALLER, Bytes.MARSHALLER).build(),
+                        form.isHeld()
+                                ? CallOptions.DEFAULT.withCompression("gzip")
+                                : CallOptions.DEFAULT);
+        CompletableFuture<Status> end = new CompletableFuture<>();
+        Metadata headers = new Metadata();
+        if (!token.isEmpty()) {
+            headers.put(TOKEN, token);
+        }
+        call.start(
+                new ClientCall.Listener<>() {
+                    @Override
+                    public void onMessage(byte[] response) {
+                        end.complete(Status.OK);
+                    }
+
+                    @Override
+                    public void onClose(Status status, Metadata trailers) {
+                        end.complete(status);
+                    }
+                },
+                headers);
+        call.request(2);
+        call.sendMessage(request);
+        if (!form.isHeld()) {
+            call.halfClose();
+        }
+        if (mayWait(form)) {
+            // No event says that the server has read a request to which it does not respond.
+            var _ =
+                    end.completeOnTimeout(
+                            Status.OK.withDescription(OPEN),
+                            form.isHeld() ? 100 : 500,
+                            TimeUnit.MILLISECONDS);
+        }
+        Status status = end.get(1, TimeUnit.MINUTES);
+        String text = Objects.requireNonNullElse(status.getDescription(), "");
+        assertThat(text.length()).as("length of the error").isLessThan(Call.ERROR_CHARS_MAX + 100);
+        return status.getCode() + " " + text.substring(0, Math.min(text.length(), 120));
+    }
+
+    private String post(Case form, byte[] body) {
+        String path =
+                GatewayRoutes.paths().entrySet().stream()
+                        .filter(route -> route.getValue().equals(form.method()))
+                        .findFirst()
+                        .orElseThrow()
+                        .getKey();
+        RawConnection connection = post(path, Map.of(), body);
+        if (mayWait(form)) {
+            return OPEN;
+        }
+        try (connection) {
+            return connection.statusLine();
+        }
+    }
+
+    private RawConnection post(String path, Map<String, String> moreHeaders, byte[] body) {
+        Map<String, String> headers =
+                new LinkedHashMap<>(
+                        Map.of("host", "localhost", "content-length", "" + body.length));
+        if (!token.isEmpty()) {
+            headers.put("authorization", token);
+        }
+        headers.putAll(moreHeaders);
+        StringBuilder head = new StringBuilder("POST " + path + " HTTP/1.1\r\n");
+        headers.forEach((name, value) -> head.append(name + ": " + value + "\r\n"));
+        RawConnection connection = connect();
+        // The server may refuse the request and close the connection before it has all of it.
+        var _ = connection.send(ascii(head + "\r\n"), body);
+        return connection;
+    }
+
+    private RawConnection connect() {
+        RawConnection connection = new RawConnection(port);
+        connections.add(connection);
+        return connection;
+    }
+
+    /** Makes calls with a long header, whose value differs each time, over HTTP/1.1 and gRPC. */
+    void sendLongHeader(String name, int count) {
+        List<Map<String, String>> forHttp = new ArrayList<>();
+        RawConnection connection = null;
+        for (int number = 0; number < count; number++) {
+            if (connection == null || number % CALLS_PER_CONNECTION == 0) {
+                connection = connectOverHttp2();
+            }
+            String value = "/" + number + "x".repeat(1_000_000);
+            startCall(connection, 1 + 2 * number, headerBlock(Map.of(name, value)));
+            forHttp.add(
+                    Map.of(
+                            name.replace(":authority", "host").replace(":", ""),
+                            value.substring(0, 30_000),
+                            "grpc-metadata-" + name.replace(":", ""),
+                            value.substring(0, 30_000)));
+        }
+        for (Map<String, String> headers : forHttp) {
+            try (RawConnection http = post("/v3/kv/range", headers, ascii("{}"))) {
+                var _ = http.statusLine();
+            }
+        }
+    }
+
+    /** Makes calls with as many headers as fit. */
+    void sendManyHeaders(int count) {
+        // HPACK counts 32 bytes more for each header.
+        byte[] block = bytes(headerBlock(Map.of()), ascii("\0\1x\0".repeat(30_000)));
+        RawConnection connection = null;
+        for (int number = 0; number < count; number++) {
+            if (connection == null || number % CALLS_PER_CONNECTION == 0) {
+                connection = connectOverHttp2();
+            }
+            startCall(connection, 1 + 2 * number, block);
+        }
+    }
+
+    private RawConnection connectOverHttp2() {
+        RawConnection connection = connect();
+        var _ = connection.send(RawConnection.opening());
+        Thread.startVirtualThread(connection::discard);
+        return connection;
+    }
+
+    private byte[] headerBlock(Map<String, String> changed) {
+        Map<String, String> headers = new LinkedHashMap<>();
+        headers.put(":method", "POST");
+        headers.put(":scheme", "http");
+        headers.put(":path", "/etcdserverpb.KV/Range");
+        headers.put(":authority", "localhost");
+        headers.put("content-type", "application/grpc");
+        if (!token.isEmpty()) {
+            headers.put("token", token);
+        }
+        headers.putAll(changed);
+        ByteArrayOutputStream block = new ByteArrayOutputStream();
+        headers.forEach(
+                (name, value) -> block.writeBytes(bytes(new byte[1], hpack(name), hpack(value))));
+        return block.toByteArray();
+    }
+
+    private static byte[] hpack(String text) {
+        return text.length() < 127
+                ? bytes(new byte[] {(byte) text.length()}, ascii(text))
+                : bytes(new byte[] {127}, RequestFormat.varint(text.length() - 127), ascii(text));
+    }
+
+    /** Sends only the headers, so that the call stays open. */
+    private static void startCall(RawConnection connection, int stream, byte[] block) {
+        for (int at = 0; at < block.length; at += FRAME_BYTES) {
+            int end = Math.min(at + FRAME_BYTES, block.length);
+            var _ =
+                    connection.send(
+                            RawConnection.frame(
+                                    at == 0 ? RawConnection.HEADERS : RawConnection.CONTINUATION,
+                                    end == block.length ? RawConnection.END_HEADERS : 0,
+                                    stream,
+                                    Arrays.copyOfRange(block, at, end)));
+        }
+    }
+
+    @Override
+    public void close() {
+        channel.shutdownNow();
+        connections.forEach(RawConnection::close);
+    }
+
+    /** Sends bytes as they are, and ignores the content of responses. */
+    private enum Bytes implements MethodDescriptor.Marshaller<byte[]> {
+        MARSHALLER;
+
+        @Override
+        public InputStream stream(byte[] request) {
+            return new ByteArrayInputStream(request);
+        }
+
+        @Override
+        public byte[] parse(InputStream response) {
+            return new byte[0];
+        }
+    }
+}

@@ -1,0 +1,355 @@
+package dev.plinth.server.process.hostile;
+
+import static dev.plinth.server.process.hostile.ExtremeRequests.NAME;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.StringValue;
+import dev.plinth.api.etcdserverpb.AuthEnableRequest;
+import dev.plinth.api.etcdserverpb.AuthGrpc;
+import dev.plinth.api.etcdserverpb.AuthRoleAddRequest;
+import dev.plinth.api.etcdserverpb.AuthRoleDeleteRequest;
+import dev.plinth.api.etcdserverpb.AuthRoleListRequest;
+import dev.plinth.api.etcdserverpb.AuthUserAddRequest;
+import dev.plinth.api.etcdserverpb.AuthUserDeleteRequest;
+import dev.plinth.api.etcdserverpb.AuthUserGrantRoleRequest;
+import dev.plinth.api.etcdserverpb.AuthUserListRequest;
+import dev.plinth.api.etcdserverpb.AuthenticateRequest;
+import dev.plinth.api.etcdserverpb.CompactionRequest;
+import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.RangeResponse;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.harness.Http;
+import dev.plinth.server.harness.KeyspaceSwitch;
+import dev.plinth.server.harness.LoopbackPorts;
+import dev.plinth.server.harness.ServerProcess;
+import dev.plinth.walio.peers.Launcher;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientInterceptors;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.StatusRuntimeException;
+import io.grpc.netty.NettyChannelBuilder;
+import io.grpc.stub.AbstractStub;
+import io.grpc.stub.ClientCalls;
+import io.grpc.stub.MetadataUtils;
+import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A server in a control group of 256 MiB, with authentication on, and an ordinary client that has
+ * logged in as root.
+ */
+final class SmallServer implements AutoCloseable {
+    /** What the clients talk to. */
+    enum Kind {
+        MAIN_STORE,
+        KEYSPACE,
+        PROXY
+    }
+
+    private static final long MEMORY_BYTES = 256 << 20;
+    private static final String ROOT = "root";
+    private static final String[] FLAGS = {
+        "--bcrypt-cost=4", "--warm-up=false", "--auth-token-ttl=3600"
+    };
+    private static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
+
+    private final Kind kind;
+    private final Path folder;
+    private final MemoryGroup group;
+    private final int ownPort = LoopbackPorts.free();
+
+    /** The member behind the proxy, without a limit. */
+    private @Nullable ServerProcess upstream;
+
+    private ServerProcess process;
+    private ManagedChannel connection;
+    private Channel root;
+    private String token = "";
+    private int checkedLines;
+
+    SmallServer(Kind kind, Path folder) throws IOException {
+        this.kind = kind;
+        this.folder = folder;
+        this.group = MemoryGroup.of(MEMORY_BYTES);
+        this.process = launch();
+        this.connection = connect(port());
+        this.root = connection;
+    }
+
+    private ServerProcess launch() {
+        if (kind != Kind.PROXY) {
+            return ServerProcess.plinthStartingBy(group.runner(), folder.resolve("data"), FLAGS);
+        }
+        if (upstream == null) {
+            upstream = ServerProcess.plinth(folder.resolve("data"), FLAGS);
+        }
+        List<String> program = new ArrayList<>(group.runner());
+        program.addAll(List.of(Launcher.program().toString(), "server", "grpc-proxy", "start"));
+        return ServerProcess.in(
+                folder,
+                program,
+                ownPort,
+                List.of(
+                        "--listen-addr=127.0.0.1:" + ownPort,
+                        "--endpoints=" + upstream.endpoint()));
+    }
+
+    private static ManagedChannel connect(int port) {
+        return NettyChannelBuilder.forAddress("127.0.0.1", port)
+                .usePlaintext()
+                .maxInboundMessageSize(Integer.MAX_VALUE)
+                .build();
+    }
+
+    private int processPort() {
+        return URI.create("//" + process.endpoint()).getPort();
+    }
+
+    int port() {
+        return kind == Kind.KEYSPACE ? ownPort : processPort();
+    }
+
+    String token() {
+        return token;
+    }
+
+    private static <S extends AbstractStub<S>> S patient(S stub) {
+        return stub.withWaitForReady().withDeadlineAfter(30, TimeUnit.SECONDS);
+    }
+
+    private AuthGrpc.AuthBlockingStub auth() {
+        return patient(AuthGrpc.newBlockingStub(root));
+    }
+
+    private KVGrpc.KVBlockingStub keys() {
+        return patient(KVGrpc.newBlockingStub(root));
+    }
+
+    private void awaitReady() {
+        if (kind == Kind.PROXY) {
+            process.awaitLine("started gRPC proxy");
+        } else {
+            process.awaitReady();
+        }
+    }
+
+    /** Waits for the first start, and turns authentication on. */
+    void setUp() {
+        awaitReady();
+        if (kind == Kind.KEYSPACE) {
+            createKeyspace();
+        }
+        var _ =
+                auth().userAdd(
+                                AuthUserAddRequest.newBuilder()
+                                        .setName(ROOT)
+                                        .setPassword(ROOT)
+                                        .build());
+        var _ =
+                auth().userGrantRole(
+                                AuthUserGrantRoleRequest.newBuilder()
+                                        .setUser(ROOT)
+                                        .setRole(ROOT)
+                                        .build());
+        var _ = auth().authEnable(AuthEnableRequest.getDefaultInstance());
+        logIn();
+        resetUsersAndRoles();
+    }
+
+    private void createKeyspace() {
+        String change =
+                """
+                {"action": "CREATE", "keyspace": "tested", "settings":
+                  {"address": {"port": %d, "serverNames": [], "clientNames": []}, "quotaBytes": %d}}
+                """
+                        .formatted(ownPort, 2L << 30);
+        ManagedChannel main = connect(processPort());
+        try {
+            var _ =
+                    ClientCalls.blockingUnaryCall(
+                            main,
+                            KeyspaceSwitch.CHANGE,
+                            CallOptions.DEFAULT.withDeadlineAfter(1, TimeUnit.MINUTES),
+                            StringValue.of(change));
+        } finally {
+            main.shutdownNow();
+        }
+    }
+
+    private void logIn() {
+        root = connection;
+        token =
+                auth().authenticate(
+                                AuthenticateRequest.newBuilder()
+                                        .setName(ROOT)
+                                        .setPassword(ROOT)
+                                        .build())
+                        .getToken();
+        Metadata headers = new Metadata();
+        headers.put(ExtremeClient.TOKEN, token);
+        root =
+                ClientInterceptors.intercept(
+                        connection, MetadataUtils.newAttachHeadersInterceptor(headers));
+    }
+
+    /** Kills the server, and starts it again in the same memory. */
+    void restart() {
+        connection.shutdownNow();
+        process.kill();
+        process.close();
+        checkedLines = 0;
+        process = launch();
+        connection = connect(port());
+        awaitReady();
+        logIn();
+    }
+
+    /** Leaves root, and one user and role without permissions. */
+    void resetUsersAndRoles() {
+        for (String role :
+                auth().roleList(AuthRoleListRequest.getDefaultInstance()).getRolesList()) {
+            var _ = auth().roleDelete(AuthRoleDeleteRequest.newBuilder().setRole(role).build());
+        }
+        for (String user :
+                auth().userList(AuthUserListRequest.getDefaultInstance()).getUsersList()) {
+            if (!user.equals(ROOT)) {
+                var _ = auth().userDelete(AuthUserDeleteRequest.newBuilder().setName(user).build());
+            }
+        }
+        var _ = auth().roleAdd(AuthRoleAddRequest.newBuilder().setName(NAME).build());
+        var _ =
+                auth().userAdd(
+                                AuthUserAddRequest.newBuilder()
+                                        .setName(NAME)
+                                        .setPassword(NAME)
+                                        .build());
+    }
+
+    /**
+     * Puts a key. Returns false if the stored keys have filled the index, which is the only reason
+     * for which a member may refuse that.
+     */
+    boolean put() {
+        try {
+            var _ = putRevision();
+            return true;
+        } catch (StatusRuntimeException e) {
+            if (String.valueOf(e.getMessage()).contains("the key index takes")) {
+                return false;
+            }
+            // As in etcd, a put fails if permissions change before it is applied.
+            if (EtcdError.AUTH_REVISION_OLD.text().equals(e.getStatus().getDescription())) {
+                return put();
+            }
+            throw e;
+        }
+    }
+
+    private long putRevision() {
+        return keys().put(PutRequest.newBuilder().setKey(ZERO).build()).getHeader().getRevision();
+    }
+
+    /** Deletes all keys, and takes the manual's steps to free the index. */
+    void resetKeys() {
+        long revision = 0;
+        for (boolean hasMore = true; hasMore; ) {
+            // A deletion of all keys at once may exceed the budget.
+            RangeResponse some =
+                    keys().range(
+                                    RangeRequest.newBuilder()
+                                            .setKey(ZERO)
+                                            .setRangeEnd(ZERO)
+                                            .setCountOnly(true)
+                                            .build());
+            long limit = some.getCount() > 1000 ? 5000 : 1;
+            some =
+                    keys().range(
+                                    RangeRequest.newBuilder()
+                                            .setKey(ZERO)
+                                            .setRangeEnd(ZERO)
+                                            .setKeysOnly(true)
+                                            .setLimit(limit)
+                                            .build());
+            hasMore = some.getMore();
+            revision = some.getHeader().getRevision();
+            if (some.getKvsCount() > 0) {
+                ByteString last = some.getKvs(some.getKvsCount() - 1).getKey();
+                revision =
+                        keys().deleteRange(
+                                        DeleteRangeRequest.newBuilder()
+                                                .setKey(ZERO)
+                                                .setRangeEnd(last.concat(ZERO))
+                                                .build())
+                                .getHeader()
+                                .getRevision();
+            }
+        }
+        compact(revision);
+        compact(putRevision());
+    }
+
+    private void compact(long revision) {
+        var _ =
+                keys().compact(
+                                CompactionRequest.newBuilder()
+                                        .setRevision(revision)
+                                        .setPhysical(true)
+                                        .build());
+    }
+
+    /**
+     * Checks that the server runs, and that its log and its metrics are short and show no fault.
+     */
+    void checkOutputs() {
+        List<String> log = process.log();
+        for (String line : log.subList(checkedLines, log.size())) {
+            assertThat(line.length()).as(() -> "length of " + beginning(line)).isLessThan(64 << 10);
+            assertThat(
+                            Stream.of("OutOfMemoryError", "StackOverflowError", "request failed")
+                                    .anyMatch(line::contains))
+                    .as(() -> beginning(line))
+                    .isFalse();
+        }
+        checkedLines = log.size();
+        assertThat(process.handle().isAlive()).as("the server runs").isTrue();
+    }
+
+    void checkMetrics() {
+        assertThat(Http.get(process.endpoint(), "/metrics").length())
+                .as("length of the metrics")
+                .isLessThan(1 << 20);
+    }
+
+    /** The end of the log, for the message of a failure. */
+    String lastLine() {
+        return (process.handle().isAlive() ? "running: " : "ended: ")
+                + beginning(process.log().getLast());
+    }
+
+    private static String beginning(String line) {
+        return line.substring(0, Math.min(line.length(), 1000));
+    }
+
+    @Override
+    public void close() throws IOException {
+        connection.shutdownNow();
+        process.kill();
+        process.close();
+        if (upstream != null) {
+            upstream.close();
+        }
+        group.close();
+    }
+}
