@@ -10,8 +10,8 @@ import java.lang.foreign.ValueLayout;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A position in a bucket that moves in key order. Belongs to one thread. Moving it allocates
- * nothing in a read transaction.
+ * A position in a bucket that moves in key order. Belongs to one thread. In a read transaction,
+ * moving it allocates nothing for each element.
  *
  * <p>A new cursor has no <em>position</em> until {@link #first}, {@link #last} or a seek. It is
  * <em>on an element</em> only if its last move has returned true and the bucket has not changed

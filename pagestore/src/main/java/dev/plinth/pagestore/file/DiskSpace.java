@@ -57,11 +57,15 @@ final class DiskSpace {
         if (!canAllocate) {
             return needed + spareBytes(needed, preferred);
         }
-        if (needed + reserve > allocatedEnd) {
+        if (preferred + reserve > allocatedEnd) {
+            long least = needed + reserve;
             // A second reserve saves the next commits this call if the reserve grows with them.
-            long spare = spareBytes(needed + reserve, preferred + 2 * reserve);
-            if (spare == 0 || !tryAllocateUpTo(needed + reserve + spare)) {
-                allocateOrRelease(fileBytes, needed + reserve, reserve);
+            long end = least + spareBytes(least, preferred + 2 * reserve);
+            if (end > Math.max(least, allocatedEnd)) {
+                var _ = tryAllocateUpTo(end);
+            }
+            if (least > allocatedEnd) {
+                allocateOrRelease(fileBytes, least, reserve);
             }
         }
         return Math.clamp(allocatedEnd - reserve, needed, preferred);

@@ -586,7 +586,7 @@ public final class PageFile implements AutoCloseable {
             try {
                 calls = buffer.writeTo(file, syncFollows);
             } catch (IOException e) {
-                // The pages stay free, with unknown content. A copy of the file must accept that.
+                // The pages stay free, and nobody may take their unknown content for damage.
                 if (!checksums.isEmpty()) {
                     buffer.forgetChecksums(checksums);
                 }

@@ -124,7 +124,13 @@ public final class Pages {
         }
     }
 
-    boolean isChecked(long page) {
+    /** Whether the page cache can hold the file, as far as the database has been told. */
+    public boolean fitsInMemory() {
+        return !cache.isFileTooLarge();
+    }
+
+    /** Whether the page has been validated lately, so that {@link #locate} need not read it. */
+    public boolean isChecked(long page) {
         return checked.contains(page);
     }
 

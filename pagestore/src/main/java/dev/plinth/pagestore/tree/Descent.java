@@ -87,7 +87,7 @@ final class Descent {
             }
             node = next;
             if (pageOffset != PageNode.CHANGED) {
-                TreeSearch.prefetch(map, pageOffset);
+                Prefetch.pageStart(map, pageOffset);
             }
             estimatedPosition =
                     usesEstimates && upperBoundElement != NO_ELEMENT

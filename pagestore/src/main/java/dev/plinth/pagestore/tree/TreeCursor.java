@@ -56,6 +56,15 @@ public final class TreeCursor {
      */
     private int remainingInLeaf;
 
+    /** Through how many leaves the cursor has moved forward since it came from the root. */
+    private int leavesPassed;
+
+    /** How many of the following leaves have been prefetched. */
+    private int leavesAhead;
+
+    /** Created by the first scan through large values. */
+    private @Nullable Prefetch prefetch;
+
     /**
      * The key at the current position, to find it again after a change. Only used in trees that can
      * change.
@@ -170,10 +179,57 @@ public final class TreeCursor {
         if (depth == 0) {
             return false;
         }
+        if (tree.space == null && onElement && stepToNextLeaf()) {
+            return true;
+        }
         if (isStale() && !descendTo(key, keyLength)) {
             return settleForward(); // the key is gone, so its successor has its place
         }
         return stepForward();
+    }
+
+    /**
+     * The usual step from the end of a leaf in a read transaction: to the start of the next leaf of
+     * the same branch. With large values, every second or third step is one. Returns false, without
+     * having moved, in any other case.
+     */
+    private boolean stepToNextLeaf() {
+        int top = depth - 1;
+        if (top == 0) {
+            return false;
+        }
+        long branch = offsets[top - 1];
+        int index = indexes[top - 1] + 1;
+        int siblings = PageHeader.count(mappedFile, branch);
+        if (index >= siblings) {
+            return false;
+        }
+        leavesPassed = Math.min(leavesPassed + 1, Prefetch.LEAVES_MAX);
+        if (--leavesAhead < 0) {
+            // A short scan must not pay for many leaves, so their number grows with the scan.
+            int end = Math.min(siblings, index + leavesPassed);
+            leavesAhead = end - index - 1;
+            if (leavesAhead > 0 && Prefetch.isUsefulAfter(pages, offsets[top])) {
+                if (prefetch == null) {
+                    prefetch = new Prefetch();
+                }
+                prefetch.leaves(pages, branch, index, end);
+            }
+        }
+        long offset = locate(BranchPage.child(mappedFile, BranchPage.element(branch, index)));
+        int count = PageHeader.count(mappedFile, offset);
+        if (count == 0 || !PageHeader.isLeaf(mappedFile, offset)) {
+            return false;
+        }
+        if (onPageEntered != null) {
+            onPageEntered.accept(offset);
+        }
+        indexes[top - 1] = index;
+        offsets[top] = offset;
+        indexes[top] = 0;
+        elementOffset = LeafPage.element(offset, 0);
+        remainingInLeaf = count - 1;
+        return true;
     }
 
     public boolean previous() {
@@ -275,6 +331,8 @@ public final class TreeCursor {
     private void pushRoot() {
         depth = 0;
         remainingInLeaf = 0;
+        leavesPassed = 0;
+        leavesAhead = 0;
         onElement = false;
         PageNode root = tree.loadedRoot();
         push(root, root == null ? tree.rootOffset() : 0);

@@ -2,7 +2,6 @@ package dev.plinth.pagestore.tree;
 
 import dev.plinth.pagestore.file.Pages;
 import dev.plinth.pagestore.format.BranchPage;
-import dev.plinth.pagestore.format.Bytes;
 import dev.plinth.pagestore.format.LeafPage;
 import dev.plinth.pagestore.format.PageHeader;
 import java.lang.foreign.MemorySegment;
@@ -19,10 +18,6 @@ public final class TreeSearch {
     public static final long NOT_FOUND = -1;
 
     private static final long NO_ELEMENT = -1;
-    private static final int CACHE_LINE_BYTES = 64;
-
-    /** This covers the header and 23 elements. Even the smallest page is longer. */
-    private static final int PREFETCH_BYTES = 6 * CACHE_LINE_BYTES;
 
     private TreeSearch() {}
 
@@ -64,7 +59,7 @@ public final class TreeSearch {
             if (depth == Pages.DEPTH_MAX) {
                 throw tooDeep(pages, pageOffset);
             }
-            prefetch(map, pageOffset);
+            Prefetch.pageStart(map, pageOffset);
             if (usesEstimates && upperBoundElement != NO_ELEMENT) {
                 estimate =
                         KeyPositionEstimate.fractionBetween(
@@ -76,22 +71,6 @@ public final class TreeSearch {
         }
         int index = LeafPage.search(map, pageOffset, key, keyLength, estimate);
         return index < 0 ? NOT_FOUND : LeafPage.element(pageOffset, index);
-    }
-
-    /**
-     * Loads a page's first elements together with its header, so that the processor waits for the
-     * memory once instead of several times. Java has no prefetch instruction, but the processor
-     * also overlaps loads that do not depend on each other.
-     */
-    static void prefetch(MemorySegment map, long pageOffset) {
-        int sum = 0;
-        for (int at = 0; at < PREFETCH_BYTES; at += CACHE_LINE_BYTES) {
-            sum += map.get(Bytes.INT, pageOffset + at);
-        }
-        // The compiler would remove loads whose result nobody uses.
-        if (sum == Integer.MIN_VALUE) {
-            Thread.onSpinWait();
-        }
     }
 
     static RuntimeException tooDeep(Pages pages, long offset) {

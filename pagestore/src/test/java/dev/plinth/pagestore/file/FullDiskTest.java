@@ -18,8 +18,6 @@ import dev.plinth.walio.io.sim.CallKind;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import dev.plinth.walio.peers.Sizes;
 import java.io.IOException;
-import java.io.OutputStream;
-import java.nio.channels.Channels;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
@@ -85,9 +83,8 @@ class FullDiskTest {
             map(read).entries().forEach(each -> found.put(each.getKey(), each.getValue().length));
             assertThat(found).isEqualTo(committed);
             read.check(CheckOptions.wholeFile(), finding -> assertThat(finding).isNull());
-            // A copy compares even the free pages with their checksums.
-            read.writeTo(Channels.newChannel(OutputStream.nullOutputStream()));
         }
+        database.requireChecksums(); // compares even the free pages
     }
 
     @ParameterizedTest
@@ -190,6 +187,16 @@ class FullDiskTest {
             database.update(_ -> {}); // bbolt's list reuses pages one commit later
             assertThat(put(database, 0, 50_000)).isTrue();
             verify(database);
+        }
+    }
+
+    @Test
+    void reserveDoesNotChangeTheSizeOfTheFile() throws IOException {
+        try (Database database = create(Options.defaults())) {
+            for (int key = 0; key < 100; key++) {
+                put(database, key, 5000);
+                assertThat(Long.bitCount(disk.status(FILE).size())).isEqualTo(1);
+            }
         }
     }
 
