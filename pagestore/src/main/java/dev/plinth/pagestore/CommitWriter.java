@@ -129,22 +129,24 @@ final class CommitWriter {
      */
     void writePages(Meta base, Meta meta, boolean addsData, TreeCounters counters)
             throws IOException {
+        long longest = longestRun;
         for (int run = 0; run < commitBuffer.treeRunCount(); run++) {
-            longestRun = Math.max(longestRun, commitBuffer.runLength(run));
+            longest = Math.max(longest, commitBuffer.runLength(run));
         }
         long end = meta.highWaterMark();
         try {
             if (end > base.highWaterMark()) {
-                long reserve = addsData ? pagesForDeletion(end) : 0;
+                long reserve = addsData ? pagesForDeletion(end, longest) : 0;
                 long maxPages = options.maxSizeBytes() / pageFile.pageSize();
                 if (!pageFile.hasRoomFor(end + Math.min(reserve, maxPages / 16))) {
                     throw new DatabaseException.Full();
                 }
-                pageFile.growTo(end, reserve);
+                pageFile.growTo(end, reserve, pagesForDeletion(base.highWaterMark(), longestRun));
             }
             counters.writes += pageFile.write(commitBuffer);
             // Write zeros after the new end, which makes the syncs of the next commits cheaper.
             pageFile.zeroFillAhead(base.highWaterMark(), end);
+            longestRun = longest; // a refused value must not raise the reserve
         } catch (IOException e) {
             // Unlike a failed sync, a refused write has lost nothing that was written before.
             if (SideFile.isOutOfSpace(e)) {
@@ -156,14 +158,14 @@ final class CommitWriter {
     }
 
     /** How many new pages it may take to delete a few keys or any bucket from a full file. */
-    private long pagesForDeletion(long highWaterMark) {
+    private long pagesForDeletion(long highWaterMark, long longest) {
         // The list may then have all pages. It has two runs that take turns, each with spare pages.
         long list =
                 persistsFreelist()
                         ? 3 * FreelistPage.pagesFor(highWaterMark, pageFile.pageSize())
                         : 0;
         // The other values of the leaf are copied, and those of a leaf that it is merged with.
-        long values = Math.min(2 * longestRun, RESERVE_BYTES_FOR_VALUES_MAX / pageFile.pageSize());
+        long values = Math.min(2 * longest, RESERVE_BYTES_FOR_VALUES_MAX / pageFile.pageSize());
         return list + values + Math.min(highWaterMark, RESERVE_PAGES_FOR_PATHS);
     }
 

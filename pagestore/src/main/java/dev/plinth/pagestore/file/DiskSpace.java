@@ -28,6 +28,14 @@ final class DiskSpace {
 
     private boolean canAllocate = true;
 
+    /**
+     * The room for a deletion, in bytes.
+     *
+     * @param wanted what the commit must leave after its pages
+     * @param present what the last state needs, and so what a refused commit must leave
+     */
+    record Reserve(long wanted, long present) {}
+
     DiskSpace(Disk disk, Path directory, DiskFile file, int pageSize) {
         this.disk = disk;
         this.directory = directory;
@@ -52,7 +60,9 @@ final class DiskSpace {
      * @return the size that the file may now take, from {@code needed} to {@code preferred}
      * @throws IOException if not even the needed bytes and the reserve fit
      */
-    long allocate(long fileBytes, long needed, long preferred, long reserve) throws IOException {
+    long allocate(long fileBytes, long needed, long preferred, Reserve reserves)
+            throws IOException {
+        long reserve = reserves.wanted;
         allocatedEnd = Math.max(allocatedEnd, fileBytes);
         if (!canAllocate) {
             return needed + spareBytes(needed, preferred);
@@ -65,7 +75,7 @@ final class DiskSpace {
                 var _ = tryAllocateUpTo(end);
             }
             if (least > allocatedEnd) {
-                allocateOrRelease(fileBytes, least, reserve);
+                allocateOrRelease(fileBytes, least, reserves.present);
             }
         }
         return Math.clamp(allocatedEnd - reserve, needed, preferred);

@@ -474,8 +474,10 @@ public final class PageFile implements AutoCloseable {
      * maximum size. A failure changes no page.
      *
      * @param reservePages how many more pages the disk must have room for; see {@link DiskSpace}
+     * @param presentReservePages how many it must keep if it has no such room
      */
-    public void growTo(long highWaterMark, long reservePages) throws IOException {
+    public void growTo(long highWaterMark, long reservePages, long presentReservePages)
+            throws IOException {
         long wanted = (highWaterMark + 1) * pageSize;
         checkedPages.ensureCapacity(highWaterMark);
         cache.fileGrew();
@@ -491,7 +493,9 @@ public final class PageFile implements AutoCloseable {
             preferred = Math.min(preferred, Math.max(options.maxSizeBytes(), fileBytes));
         }
         long needed = Math.min(wanted, preferred);
-        long size = space.allocate(fileBytes, needed, preferred, reservePages * pageSize);
+        var reserve =
+                new DiskSpace.Reserve(reservePages * pageSize, presentReservePages * pageSize);
+        long size = space.allocate(fileBytes, needed, preferred, reserve);
         if (resizes && size > fileBytes) {
             file.ftruncate(size);
             if (options.durability() == Durability.EVERY_COMMIT) {

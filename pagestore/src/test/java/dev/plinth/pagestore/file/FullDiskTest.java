@@ -191,11 +191,21 @@ class FullDiskTest {
     }
 
     @Test
+    void refusedValueTakesNoRoomFromOthers() throws IOException {
+        try (Database database = create(Options.defaults())) {
+            disk.faults().capacity(1 << 20);
+            assertThat(put(database, 0, 2 << 20)).isFalse();
+            assertThat(disk.fileSystem(FOLDER).availableBytes()).isGreaterThan(800 << 10);
+            assertThat(put(database, 0, 100_000)).isTrue();
+        }
+    }
+
+    @Test
     void reserveDoesNotChangeTheSizeOfTheFile() throws IOException {
         try (Database database = create(Options.defaults())) {
             for (int key = 0; key < 100; key++) {
                 put(database, key, 5000);
-                assertThat(Long.bitCount(disk.status(FILE).size())).isEqualTo(1);
+                assertThat(Long.bitCount(disk.content(FILE).length)).isEqualTo(1);
             }
         }
     }

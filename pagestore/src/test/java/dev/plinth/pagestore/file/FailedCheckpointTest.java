@@ -1,10 +1,11 @@
-package dev.plinth.pagestore;
+package dev.plinth.pagestore.file;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
