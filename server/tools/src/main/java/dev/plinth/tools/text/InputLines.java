@@ -17,6 +17,7 @@ public final class InputLines {
 
     private final InputStream in;
     private final int lineBytesMax;
+    private final byte[] piece;
     private int lineNumber;
 
     /**
@@ -30,6 +31,7 @@ public final class InputLines {
     InputLines(InputStream in, int lineBytesMax) {
         this.in = in;
         this.lineBytesMax = lineBytesMax;
+        this.piece = new byte[in.markSupported() ? 1024 : 1];
     }
 
     /**
@@ -54,19 +56,23 @@ public final class InputLines {
      */
     public @Nullable String next() throws IOException {
         ByteArrayOutputStream line = new ByteArrayOutputStream();
-        int b = in.read();
-        if (b < 0) {
+        int count = readPiece();
+        if (count < 0) {
             return null;
         }
-        for (; b >= 0 && b != '\n'; b = in.read()) {
-            if (line.size() == lineBytesMax) {
+        for (; count >= 0; count = readPiece()) {
+            boolean endsLine = piece[count - 1] == '\n';
+            line.write(piece, 0, endsLine ? count - 1 : count);
+            if (line.size() > lineBytesMax) {
                 throw new IOException(
                         "line "
                                 + (lineNumber + 1)
                                 + " of the input is longer than "
                                 + BoundedInput.sizeText(lineBytesMax));
             }
-            line.write(b);
+            if (endsLine) {
+                break;
+            }
         }
         byte[] bytes = line.toByteArray();
         String text = RawText.decode(bytes);
@@ -77,6 +83,20 @@ public final class InputLines {
             text = text.startsWith("\uFEFF") ? text.substring(1) : text;
         }
         return text.endsWith("\r") ? text.substring(0, text.length() - 1) : text;
+    }
+
+    /** Reads into {@link #piece}, but not past a newline. Returns the length; -1 at the end. */
+    private int readPiece() throws IOException {
+        in.mark(piece.length);
+        int count = in.read(piece);
+        for (int i = 0; i < count - 1; i++) {
+            if (piece[i] == '\n') {
+                in.reset();
+                in.skipNBytes(i + 1L);
+                return i + 1;
+            }
+        }
+        return count;
     }
 
     private static boolean isUtf16(byte[] start) {
