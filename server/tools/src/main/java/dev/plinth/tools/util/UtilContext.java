@@ -83,15 +83,6 @@ record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log 
         return path;
     }
 
-    /** Reads a whole file. Fails with the message of {@code open} if that is not possible. */
-    byte[] read(String name) throws ToolFailure {
-        try {
-            return Files.readAllBytes(path(name));
-        } catch (IOException e) {
-            throw ToolFailure.error(FileErrors.text("open", path(name), e));
-        }
-    }
-
     /**
      * Returns how long to wait for another process to release the database: {@code --timeout},
      * where 0 means forever.
