@@ -50,7 +50,8 @@ public final class MutantLoader extends ClassLoader {
                 bytes = changed(bytes, change);
             }
         }
-        return defineClass(name, bytes, 0, bytes.length);
+        // The tools ask for the location of their classes.
+        return defineClass(name, bytes, 0, bytes.length, MutantLoader.class.getProtectionDomain());
     }
 
     /** Whether a change still alters its method. The code that it targets may have moved. */

@@ -2,14 +2,15 @@ package dev.plinth.server.sim;
 
 import dev.plinth.walio.io.Clock;
 
-/** A member's clock. It runs slightly fast or slow, but never backwards. */
+/** A member's clock. Its monotonic time runs slightly fast or slow, but never backwards. */
 public final class SimulatedClock implements Clock {
     private static final long EPOCH_MILLIS = 1_700_000_000_000L;
 
     private final Timeline time;
     private final double speed;
+    private long wallErrorMillis;
 
-    SimulatedClock(Timeline time, double speed) {
+    public SimulatedClock(Timeline time, double speed) {
         this.time = time;
         this.speed = speed;
     }
@@ -21,7 +22,16 @@ public final class SimulatedClock implements Clock {
 
     @Override
     public long wallMillis() {
-        return EPOCH_MILLIS + monotonicNanos() / 1_000_000;
+        return EPOCH_MILLIS + monotonicNanos() / 1_000_000 + wallErrorMillis;
+    }
+
+    /** Makes the time of day jump, so that it is wrong by this much. */
+    public void setWallError(long millis) {
+        wallErrorMillis = millis;
+    }
+
+    public long wallErrorMillis() {
+        return wallErrorMillis;
     }
 
     /** Converts a duration on this clock to simulated time, rounded up. */

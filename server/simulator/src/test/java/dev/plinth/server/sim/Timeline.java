@@ -73,6 +73,11 @@ public final class Timeline {
         now = Math.max(now, time);
     }
 
+    /** Lets time pass as if all processes were suspended. The events that it skips run late. */
+    public void skip(long nanos) {
+        now += nanos;
+    }
+
     /** Adds numbers to the hash. */
     public void fact(long kind, long a, long b) {
         mix(now);

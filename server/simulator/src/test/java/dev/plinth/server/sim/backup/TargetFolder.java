@@ -10,7 +10,7 @@ import java.util.List;
  * @param whole lists the objects of all folders below the one that it is asked for
  * @param path empty for the top
  */
-record TargetFolder(Target whole, String path) implements Target {
+public record TargetFolder(Target whole, String path) implements Target {
     private String inside(String name) {
         return path.isEmpty() ? name : path + "/" + name;
     }

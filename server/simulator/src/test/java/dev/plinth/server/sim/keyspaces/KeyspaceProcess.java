@@ -27,6 +27,7 @@ import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.replication.versions.ClusterVersionMonitor;
 import dev.plinth.server.replication.versions.MemberVersionPoller;
+import dev.plinth.server.sim.SeededRandom;
 import dev.plinth.server.sim.SimulatedMember;
 import dev.plinth.server.sim.SimulatedNetwork;
 import dev.plinth.server.sim.SimulationOptions;
@@ -39,7 +40,6 @@ import dev.plinth.walio.io.sim.PowerLossException;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import io.grpc.MethodDescriptor;
 import java.nio.file.Path;
-import java.security.SecureRandom;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -436,22 +436,6 @@ final class KeyspaceProcess {
             for (MemberExtension each : all) {
                 each.stopping(isSignalled);
             }
-        }
-    }
-
-    /** For the parts that ask for a secure one. */
-    private static final class SeededRandom extends SecureRandom {
-        private static final long serialVersionUID = 1L;
-
-        private final transient RandomGenerator source;
-
-        SeededRandom(RandomGenerator source) {
-            this.source = source;
-        }
-
-        @Override
-        public void nextBytes(byte[] bytes) {
-            source.nextBytes(bytes);
         }
     }
 }

@@ -32,7 +32,7 @@ import java.util.function.Consumer;
  * Calls the real services of a store without a socket. A response arrives at the moment at which
  * the store gives it, so that a check can compare it with the truth.
  */
-final class LocalClient {
+public final class LocalClient {
     private static final int MESSAGE_BYTES_MAX = 1 << 20;
 
     final ServiceContext context;
@@ -45,7 +45,7 @@ final class LocalClient {
     /**
      * @param added the calls that the store's extensions serve
      */
-    LocalClient(
+    public LocalClient(
             ServiceContext context,
             Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
                     added) {
@@ -67,7 +67,7 @@ final class LocalClient {
     }
 
     /** Asks for a JSON document. After a failure, nothing happens. */
-    <T> void ask(
+    public <T> void ask(
             MethodDescriptor<StringValue, StringValue> method,
             Object request,
             Class<T> type,
