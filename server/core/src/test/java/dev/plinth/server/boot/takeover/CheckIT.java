@@ -79,12 +79,17 @@ class CheckIT {
         assertThat(run.stderr()).contains(reason);
     }
 
-    /** The size and the time of the last change of each file and folder. */
+    /** The size and the time of the last change of each file. */
     private Map<Path, String> files() throws IOException {
         Map<Path, String> found = new TreeMap<>();
         try (Stream<Path> all = Files.walk(dir)) {
             for (Path path : all.skip(1).toList()) {
-                found.put(path, Files.size(path) + " " + Files.getLastModifiedTime(path));
+                // The check of the storage creates a file and deletes it again.
+                found.put(
+                        path,
+                        Files.isDirectory(path)
+                                ? "folder"
+                                : Files.size(path) + " " + Files.getLastModifiedTime(path));
             }
         }
         return found;
