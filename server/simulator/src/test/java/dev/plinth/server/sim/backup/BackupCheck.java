@@ -14,6 +14,7 @@ import dev.plinth.server.backup.restore.RestoreGoal;
 import dev.plinth.server.sim.CommittedLog;
 import dev.plinth.server.sim.StoreModel;
 import dev.plinth.server.sim.Violation;
+import dev.plinth.server.state.cluster.HistoryId;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -102,6 +103,7 @@ public final class BackupCheck {
                 choice.restrictToKeyspace(cluster);
                 choice.restrictToClusterId(cluster);
             }
+            requireNoClone(claim, choice);
             RestoreGoal goal = new RestoreGoal(status.revision(), RestoreGoal.ANY);
             for (HistoryChoice.Candidate extent : choice.named("")) {
                 try {
@@ -116,6 +118,16 @@ public final class BackupCheck {
             errors.add(e.getMessage());
         }
         throw new Violation("backup", claim + ", which cannot be restored: " + errors);
+    }
+
+    /** No fault of a machine or of the target may make a cluster take itself for a clone. */
+    private static void requireNoClone(String claim, HistoryChoice choice) throws IOException {
+        for (HistoryChoice.Candidate each : choice.named("")) {
+            HistoryId owner = each.history().owner();
+            if (owner != null && owner.beginning() == HistoryId.Beginning.CLONED) {
+                throw new Violation("backup", claim + ", but " + each + " counts as a clone's");
+            }
+        }
     }
 
     /** Without a choice of history, a restore may refuse, but it must not give something older. */
