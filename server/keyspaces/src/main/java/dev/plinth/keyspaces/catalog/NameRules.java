@@ -131,11 +131,7 @@ public final class NameRules {
 
     /** Quotes a name for an error message, shortened and escaped. */
     static String quoted(String text) {
-        String start =
-                text.length() > QUOTED_LENGTH_MAX
-                        ? text.substring(0, QUOTED_LENGTH_MAX) + "..."
-                        : text;
-        return '"' + SafeText.of(start) + '"';
+        return '"' + SafeText.of(SafeText.cutName(text, QUOTED_LENGTH_MAX)) + '"';
     }
 
     static RefusedException refused(String reason) {
