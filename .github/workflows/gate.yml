@@ -20,7 +20,7 @@ jobs:
       # The gate takes etcd from Debian. Its tests mount file systems and make network namespaces.
       image: debian:bookworm
       # Without an init process, the members that tests kill would stay as zombies.
-      options: --privileged --init
+      options: --privileged --init --cgroupns=host
       volumes:
         - /dev:/dev
         # A volume on the host's file system. Some tests skip themselves on the container's overlay file system.

@@ -41,7 +41,7 @@ jobs:
     # gate.yml gives the reasons for this container.
     container:
       image: debian:bookworm
-      options: --privileged --init
+      options: --privileged --init --cgroupns=host
       volumes:
         - /dev:/dev
         - /tmp
@@ -115,7 +115,7 @@ jobs:
     timeout-minutes: 60
     container:
       image: debian:bookworm
-      options: --privileged --init
+      options: --privileged --init --cgroupns=host
       volumes:
         - /dev:/dev
         - /tmp
