@@ -38,7 +38,8 @@ class ManualTest {
                     "--enable-native-access",
                     "--etcd-servers",
                     "--grace-period",
-                    "--help");
+                    "--help",
+                    "--reuse-values");
 
     @Test
     void pagesThatReleasedVersionsNameExist() {
