@@ -48,36 +48,6 @@ public record OpenedMember(
         Supplier<Origin> origin,
         RunningParts parts) {
 
-    /** Creates a member that knows nothing about the origin of its log. */
-    public OpenedMember(
-            MemberContext context,
-            BackendSlot backend,
-            PageDamage pageDamage,
-            @Nullable WriteAheadLog wal,
-            KeyValueStore store,
-            AlarmStore alarms,
-            BackendQuota quota,
-            Membership membership,
-            Consensus consensus,
-            ApplyLoop.EntryApplier applier,
-            Consumer<ExtensionChange> changeRegistry,
-            RunningParts parts) {
-        this(
-                context,
-                backend,
-                pageDamage,
-                wal,
-                store,
-                alarms,
-                quota,
-                membership,
-                consensus,
-                applier,
-                changeRegistry,
-                () -> Origin.NONE,
-                parts);
-    }
-
     public static OpenedMember of(
             MemberContext context, OpenedStorage engine, MemberCore core, RunningParts parts) {
         return new OpenedMember(

@@ -390,6 +390,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
                         real.consensus(),
                         real.applier(),
                         real.changeRegistry(),
+                        real.origin(),
                         real.parts());
         startedAt = time.now();
 
