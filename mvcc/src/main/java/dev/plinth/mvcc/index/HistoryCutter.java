@@ -67,8 +67,7 @@ final class HistoryCutter {
         long newestEndOffset = cursor.position();
         boolean isCut = findCutPoint(compactRevision);
         // If only that tombstone would stay, the key goes. No read can see it, and a full index
-        // must
-        // get room from the compaction that follows a large delete.
+        // must get room from the compaction that follows a large delete.
         if (endsWithTombstone && keptBlocks == 0 && keptEndOffset == newestEndOffset) {
             keptBlocks = -1;
             isCut = true;

@@ -160,9 +160,8 @@ final class IndexCompaction {
             long to = IndexNode.entryAt(slab, offset, i + 1);
             cursor.open(slab, from, to); // at the newest revision in the key's record
             // In the common case, a key has one revision, and is removed only if that is a
-            // tombstone
-            // up to the compaction. Otherwise, cut() drops the outdated revisions, and returns
-            // whether there were any.
+            // tombstone up to the compaction. Otherwise, cut() drops the outdated revisions, and
+            // returns whether there were any.
             boolean hasOneRevision = cursor.overflowBlock() == 0 && cursor.position() == to;
             boolean isDeletedAtCompaction = cursor.tombstone && cursor.main == compactRevision;
             boolean isUnchanged =

@@ -155,6 +155,8 @@ class LongKeysTest {
     private void remove(List<byte[]> keys) {
         for (byte[] key : keys) {
             assertThat(index.addTombstone(key, ++main, 0, state)).isTrue();
+            // The store publishes each revision, which frees the nodes that it has replaced.
+            publish();
         }
         main++;
         for (byte[] next = ALL; next != null; publish()) {

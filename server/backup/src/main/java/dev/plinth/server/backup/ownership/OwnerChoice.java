@@ -289,8 +289,7 @@ public final class OwnerChoice {
         for (BackupHistory history : all.reversed()) {
             if (Lineage.isSame(history.cluster(), leader.cluster())) {
                 // A snapshot of a main store with an ID would have had the row. A keyspace's
-                // restore
-                // drops the row, but only that keyspace has such a cluster ID.
+                // restore drops the row, but only that keyspace has such a cluster ID.
                 boolean isUnrelated =
                         how == Beginning.RESTORED
                                 && leader.mainId() == null
