@@ -72,6 +72,12 @@ final class Checkpoints {
      */
     private volatile @Nullable DurableState durable;
 
+    /**
+     * Protects the state from before {@link #runWithoutCheckpoints} while that runs. If it fails,
+     * this remains, so that closing the database can still make that state durable.
+     */
+    private volatile @Nullable ReadTransaction beforeSteps;
+
     /** Whether the database was closed with commits that are not durable. */
     private boolean hasLostCommits;
 
@@ -178,7 +184,12 @@ final class Checkpoints {
                         current.txid(), current.txid(), /* advanced= */ false, /* syncNanos= */ 0);
             }
             database.requireNoFailure();
-            return checkpointAfter(last);
+            ReadTransaction targetRead;
+            synchronized (fileEndLock) {
+                targetRead = database.beginRead();
+                pagesOfPendingCheckpoint = targetRead.state().meta().highWaterMark();
+            }
+            return checkpointAfter(last, targetRead);
         } catch (IOException e) {
             throw database.fail("checkpoint", e);
         } catch (RuntimeException | Error e) {
@@ -194,9 +205,17 @@ final class Checkpoints {
      * accepts no more writes, so that no checkpoint makes half of the change durable.
      */
     void runWithoutCheckpoints(Runnable steps) {
-        long txidBefore = database.state().txid();
         checkpointLock.lock();
+        long txidBefore = database.state().txid();
+        boolean isOutermost = beforeSteps == null;
         try {
+            if (isOutermost && database.acceptsWrites()) {
+                synchronized (fileEndLock) {
+                    ReadTransaction read = database.beginRead();
+                    readers.clearOwnerThread(read.slot());
+                    beforeSteps = read;
+                }
+            }
             steps.run();
         } catch (Throwable e) {
             // Record the failure before the lock is released, because the current state may contain
@@ -206,7 +225,40 @@ final class Checkpoints {
             }
             throw e;
         } finally {
+            if (isOutermost && database.acceptsWrites()) {
+                releaseStateBeforeSteps();
+            }
             checkpointLock.unlock();
+        }
+    }
+
+    /** Whether this thread is inside {@link #runWithoutCheckpoints}. */
+    boolean isInSteps() {
+        return checkpointLock.isHeldByCurrentThread();
+    }
+
+    /** Makes the commits durable that came before failed steps. Does nothing if none failed. */
+    void saveStateBeforeSteps() {
+        checkpointLock.lock();
+        try {
+            ReadTransaction read = beforeSteps;
+            DurableState last = durable;
+            if (read != null && last != null) {
+                beforeSteps = null;
+                var _ = checkpointAfter(last, read);
+            }
+        } catch (IOException e) {
+            throw database.fail("checkpoint", e);
+        } finally {
+            checkpointLock.unlock();
+        }
+    }
+
+    private void releaseStateBeforeSteps() {
+        ReadTransaction read = beforeSteps;
+        if (read != null) {
+            beforeSteps = null;
+            read.close();
         }
     }
 
@@ -233,14 +285,11 @@ final class Checkpoints {
         }
     }
 
-    private Checkpoint checkpointAfter(DurableState last) throws IOException {
-        ReadTransaction targetRead;
-        synchronized (fileEndLock) {
-            targetRead = database.beginRead();
-            pagesOfPendingCheckpoint = targetRead.state().meta().highWaterMark();
-        }
+    /** Makes the state of a read transaction durable, and takes that transaction over. */
+    private Checkpoint checkpointAfter(DurableState last, ReadTransaction targetRead)
+            throws IOException {
         CommittedState target = targetRead.state();
-        if (target.txid() == last.state.txid()) {
+        if (target.txid() <= last.state.txid()) {
             targetRead.close();
             liftTruncationLimit();
             return new Checkpoint(
@@ -295,6 +344,10 @@ final class Checkpoints {
     boolean truncate(long truncateBytesMax) throws IOException {
         synchronized (fileEndLock) {
             long end = Math.max(database.state().meta().highWaterMark(), pagesOfPendingCheckpoint);
+            ReadTransaction read = beforeSteps;
+            if (read != null) {
+                end = Math.max(end, read.state().meta().highWaterMark());
+            }
             return pageFile.shrinkTo(end, truncateBytesMax);
         }
     }
@@ -303,6 +356,7 @@ final class Checkpoints {
     void close() {
         checkpointLock.lock();
         try {
+            releaseStateBeforeSteps();
             DurableState last = durable;
             if (last != null) {
                 hasLostCommits = !isDurable(database.state());

@@ -71,6 +71,9 @@ public final class Database implements AutoCloseable {
     private volatile boolean hasOldCaller;
     private volatile @Nullable Throwable failure;
 
+    /** Whether a write or sync has failed, so that no later sync proves anything. */
+    private volatile boolean hasDiskFailed;
+
     /**
      * The same as {@link #failure} if {@link #commitInSteps} has failed because of a damaged page;
      * otherwise null.
@@ -315,9 +318,10 @@ public final class Database implements AutoCloseable {
     /**
      * Runs several write transactions that become durable together or not at all, for a change that
      * is too large for the memory. Checkpoints wait meanwhile, but new readers see each commit. If
-     * the steps throw after a commit, the database accepts no more writes, and keeps its last
-     * durable state. If they then throw {@link DatabaseException.Corrupted}, so do all later writes
-     * and checkpoints.
+     * the steps throw after a commit, the database accepts no more writes until it is opened again.
+     * {@link #close} then makes the state from before the steps durable, unless the disk has failed
+     * or a page is damaged, and throws because later commits are lost. If the steps throw {@link
+     * DatabaseException.Corrupted} after a commit, so do all later writes and checkpoints.
      *
      * @param steps must not make a checkpoint, and no thread may close the database while they run
      * @throws IllegalStateException unless durability is {@link Durability#AT_CHECKPOINT}
@@ -403,13 +407,14 @@ public final class Database implements AutoCloseable {
 
     /**
      * Waits until all commits are on stable storage. It is meant for {@link Durability#NEVER},
-     * where commits do not sync. With {@link Durability#AT_CHECKPOINT}, it makes a checkpoint.
+     * where commits do not sync. With {@link Durability#AT_CHECKPOINT}, it makes a checkpoint,
+     * except inside {@link #commitInSteps}.
      */
     public void sync() {
         if (!open) {
             throw new DatabaseException.NotOpen();
         }
-        if (options.durability() == Durability.AT_CHECKPOINT) {
+        if (options.durability() == Durability.AT_CHECKPOINT && !checkpoints.isInSteps()) {
             checkpoint();
         } else {
             syncFile();
@@ -427,6 +432,7 @@ public final class Database implements AutoCloseable {
 
     /** Blocks further writes, and returns the exception for the caller to throw. */
     DatabaseException fail(String action, IOException cause) {
+        hasDiskFailed = true;
         fail(cause);
         return new DatabaseException.Failed(pageFile.path(), action, cause);
     }
@@ -695,6 +701,9 @@ public final class Database implements AutoCloseable {
                 checkpoint();
             } else if (open && !checkpoints.isDurable(state)) {
                 DatabaseException.Corrupted found = damage;
+                if (found == null && !hasDiskFailed) {
+                    checkpoints.saveStateBeforeSteps();
+                }
                 throw found != null
                         ? new DatabaseException.Corrupted(path(), found.page(), found.reason())
                         : new DatabaseException.Failed(

@@ -1,16 +1,21 @@
 package dev.plinth.pagestore;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
+import dev.plinth.walio.io.Errno;
+import dev.plinth.walio.io.sim.CallKind;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.nio.file.Path;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class CommitInStepsTest {
     private static final Path FILE = Path.of("/data/db");
@@ -60,6 +65,53 @@ class CommitInStepsTest {
                     .isInstanceOf(DatabaseException.BucketNotFound.class);
             database.update(write -> write.createBucket(FIRST));
             assertThat(database.checkpoint().advanced()).isTrue();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void closeSavesTheCommitsBeforeFailedStepsUnlessASyncHasFailed(boolean failsSync) {
+        Database database = open();
+        database.update(write -> write.createBucket(FIRST).put(FIRST, new byte[5000]));
+        Runnable steps =
+                () -> {
+                    // These would reuse the pages of the first commit.
+                    for (int i = 0; i < 5; i++) {
+                        database.update(write ->
+                                write.createBucketIfMissing(FIRST).put(FIRST, new byte[6000]));
+                    }
+                    if (failsSync) {
+                        disk.faults().fail(CallKind.SYNC, 1, Errno.EIO);
+                        database.sync();
+                    }
+                    throw new DatabaseException.Full();
+                };
+        assertThatThrownBy(() -> database.commitInSteps(steps))
+                .isInstanceOf(DatabaseException.class);
+        assertThatThrownBy(database::close).hasMessageContaining("lost the commits");
+
+        try (Database again = Database.openWithChecksums(disk.crash(1), FILE, OPTIONS);
+                ReadTransaction read = again.beginRead()) {
+            if (failsSync) {
+                assertThat(read.bucket(FIRST)).isNull();
+            } else {
+                assertThat(requireNonNull(read.bucket(FIRST)).getBytes(FIRST)).hasSize(5000);
+                assertThat(again.hasFoundChecksums()).isTrue();
+                again.requireChecksums();
+            }
+        }
+    }
+
+    @Test
+    void syncBetweenTwoStepsMakesNoHalfDurable() {
+        try (Database database = open()) {
+            database.commitInSteps(() -> {
+                database.update(write -> write.createBucket(FIRST));
+                database.sync();
+                try (ReadTransaction durable = database.beginDurableRead()) {
+                    assertThat(durable.bucket(FIRST)).isNull();
+                }
+            });
         }
     }
 
