@@ -39,6 +39,9 @@ final class CommitWriter {
 
     private static final long RESERVE_BYTES_FOR_VALUES_MAX = 32 << 20;
 
+    /** How many scattered free pages make up for each page of a run that the reserve lacks. */
+    private static final long SCATTERED_PAGES_PER_RUN_PAGE = 4;
+
     private final Options options;
     private final PageFile pageFile;
     private final MemorySegment metaPage;
@@ -123,11 +126,13 @@ final class CommitWriter {
     /**
      * Extends the file if needed, and writes the pages of a commit, which no state uses yet.
      *
-     * @param addsData whether the commit must leave room for a later one that deletes data
+     * @param hasPuts whether the caller has inserted or replaced anything. Unless the trees have
+     *     shrunk, the commit must then leave room for a later one that deletes data
+     * @param addedPages how many more pages the trees have than before
      * @throws DatabaseException.Failed if the disk is full. The commit can then be rolled back
      * @throws IOException if anything else fails, so that the file's content is in doubt
      */
-    void writePages(Meta base, Meta meta, boolean addsData, TreeCounters counters)
+    void writePages(Meta base, Meta meta, boolean hasPuts, long addedPages, TreeCounters counters)
             throws IOException {
         long longest = longestRun;
         for (int run = 0; run < commitBuffer.treeRunCount(); run++) {
@@ -136,12 +141,11 @@ final class CommitWriter {
         long end = meta.highWaterMark();
         try {
             if (end > base.highWaterMark()) {
-                long reserve = addsData ? pagesForDeletion(end, longest) : 0;
-                long maxPages = options.maxSizeBytes() / pageFile.pageSize();
-                if (!pageFile.hasRoomFor(end + Math.min(reserve, maxPages / 16))) {
-                    throw new DatabaseException.Full();
-                }
+                long reserve = hasPuts && addedPages >= 0 ? pagesForDeletion(end, longest) : 0;
+                requireRoomBelowMaxSize(end, reserve);
                 pageFile.growTo(end, reserve, pagesForDeletion(base.highWaterMark(), longestRun));
+            } else if (hasPuts && addedPages > 0) {
+                keepReserve(end, longest);
             }
             counters.writes += pageFile.write(commitBuffer);
             // Write zeros after the new end, which makes the syncs of the next commits cheaper.
@@ -157,6 +161,36 @@ final class CommitWriter {
         }
     }
 
+    /**
+     * Throws if new data that fits into free pages leaves too little room for a deletion. Earlier
+     * deletions may have extended the file into the reserve, and free pages must then replace it.
+     */
+    private void keepReserve(long end, long longest) throws IOException {
+        long reserve = pagesForDeletion(end, longest);
+        long unused = freelist().freeCount() + freelist().pendingCount();
+        long missing = reserve - unused;
+        requireRoomBelowMaxSize(end - unused, reserve);
+        // Scattered pages are of no use to a large leaf. But small values must not be refused when
+        // much is free.
+        long run = pagesForValues(longest);
+        if (longest > 1
+                && unused < reserve + SCATTERED_PAGES_PER_RUN_PAGE * run
+                && !freelist().hasRunBelow(end, run)) {
+            requireRoomBelowMaxSize(end, run);
+            missing = Math.max(missing, run);
+        }
+        if (missing > 0) {
+            pageFile.reserveAfter(end, missing, pagesForDeletion(end, longestRun));
+        }
+    }
+
+    private void requireRoomBelowMaxSize(long pages, long reserve) {
+        long maxPages = options.maxSizeBytes() / pageFile.pageSize();
+        if (!pageFile.hasRoomFor(pages + Math.min(reserve, maxPages / 16))) {
+            throw new DatabaseException.Full();
+        }
+    }
+
     /** How many new pages it may take to delete a few keys or any bucket from a full file. */
     private long pagesForDeletion(long highWaterMark, long longest) {
         // The list may then have all pages. It has two runs that take turns, each with spare pages.
@@ -164,9 +198,12 @@ final class CommitWriter {
                 persistsFreelist()
                         ? 3 * FreelistPage.pagesFor(highWaterMark, pageFile.pageSize())
                         : 0;
-        // The other values of the leaf are copied, and those of a leaf that it is merged with.
-        long values = Math.min(2 * longest, RESERVE_BYTES_FOR_VALUES_MAX / pageFile.pageSize());
-        return list + values + Math.min(highWaterMark, RESERVE_PAGES_FOR_PATHS);
+        return list + pagesForValues(longest) + Math.min(highWaterMark, RESERVE_PAGES_FOR_PATHS);
+    }
+
+    /** A deletion copies the other values of its leaf, and those of one that it is merged with. */
+    private long pagesForValues(long longest) {
+        return Math.min(2 * longest, RESERVE_BYTES_FOR_VALUES_MAX / pageFile.pageSize());
     }
 
     /**

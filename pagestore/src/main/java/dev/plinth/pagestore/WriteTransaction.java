@@ -329,8 +329,7 @@ public final class WriteTransaction extends Transaction {
         CommitWriter writer = database.commitWriter();
         long start = writer.nowNanos();
         try {
-            boolean addsData = hasPuts && sink.treePageBalance >= 0;
-            writer.writePages(base.meta(), meta, addsData, counters);
+            writer.writePages(base.meta(), meta, hasPuts, sink.treePageBalance, counters);
         } catch (IOException e) {
             throw database.fail("commit", e);
         }

@@ -468,6 +468,15 @@ public final class PageFile implements AutoCloseable {
         return missing <= 0 || missing <= space.availableBytes() - options.allocationStepBytes();
     }
 
+    /** Allocates a reserve as {@link #growTo} does, for a state that fits into the file. */
+    public void reserveAfter(long highWaterMark, long reservePages, long presentReservePages)
+            throws IOException {
+        long end = highWaterMark * pageSize;
+        var reserve =
+                new DiskSpace.Reserve(reservePages * pageSize, presentReservePages * pageSize);
+        var _ = space.allocate(fileBytes, end, end, reserve);
+    }
+
     /**
      * Extends the file, and then the mapping, for a state of this size, for which {@link
      * #prepareGrowth} must have been called. Like bbolt, adds a spare page, unless the file has its

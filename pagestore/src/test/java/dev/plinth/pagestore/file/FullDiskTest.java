@@ -19,12 +19,15 @@ import dev.plinth.walio.io.sim.SimulatedDisk;
 import dev.plinth.walio.peers.Sizes;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** A full disk loses no commit without an error, and a deletion gets the user out of it. */
@@ -163,6 +166,34 @@ class FullDiskTest {
         Database database = create(Options.defaults().withMaxSizeBytes(1 << 20));
         fill(database, 3000);
         requireWayOut(database, 0);
+    }
+
+    /** Deletions take the reserve into the file, where the puts after them must not use it up. */
+    @ParameterizedTest
+    @CsvSource({"100, 5, true", "100, 5, false", "800, 1, false", "4000, 1, true"})
+    void deletionsSucceedEachTimeTheFileIsFullAgain(int length, int deletions, boolean hasMaximum)
+            throws IOException {
+        long limit = 512 << 10;
+        Options options = Options.defaults().withPageSize(1024);
+        SplittableRandom random = new SplittableRandom(1);
+        try (Database database = create(options.withMaxSizeBytes(hasMaximum ? limit : 0))) {
+            if (!hasMaximum) {
+                disk.faults().capacity(limit);
+            }
+            int accepted = 0;
+            for (int round = 0; round < 60; round++) {
+                while (put(database, random.nextInt(), length)) {
+                    accepted += round < 30 ? 0 : 1;
+                }
+                List<Integer> keys = new ArrayList<>(committed.keySet());
+                Collections.shuffle(keys, random);
+                List<Integer> deleted = keys.subList(0, deletions);
+                database.update(write -> deleted.forEach(map(write)::delete));
+                deleted.forEach(committed::remove);
+            }
+            assertThat(accepted).isGreaterThan(10);
+            verify(database);
+        }
     }
 
     /** Adds ever shorter values, until even a short one is refused. */
