@@ -150,6 +150,8 @@ public final class Bootstrap {
                             config, sockets, ports, checked.peerSecurity(), metrics, clock, log);
             // In a take-over, this waits until the old process has closed its files.
             ClosedFiles predecessorFiles = context.inherited().filesClosedWait().await();
+            LeftoverForceFlag forceFlag = new LeftoverForceFlag(config, disk, dir, log);
+            forceFlag.check(new PeerHttp(peerPort.dialer()));
             StartPlan plan =
                     extensions.plan(new StartingMemberView(disk, dir, damage, peerPort, ports));
             // Null means a restart: the member has a log, and no extension plans another cluster.
@@ -176,6 +178,7 @@ public final class Bootstrap {
                             ports,
                             peerPort,
                             parts);
+            forceFlag.remember();
             // This is added last, so it writes the first log line of a shutdown.
             parts.onClose("first line", lifecycleLog::logClosing);
             context.onStarted().accept(member, sockets);

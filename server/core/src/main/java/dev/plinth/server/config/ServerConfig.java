@@ -52,6 +52,11 @@ public record ServerConfig(
         return flags.nanos("wait-for-warm-up");
     }
 
+    /** Whether the operator has set {@code --force-new-cluster}, even if this start ignores it. */
+    public boolean hasForceFlag() {
+        return flags.bool("force-new-cluster");
+    }
+
     /** Returns these settings with other initial members and another cluster token. */
     public ServerConfig withInitialCluster(InitialCluster initial, String token) {
         return with(initial, token, cluster.forceNewCluster());

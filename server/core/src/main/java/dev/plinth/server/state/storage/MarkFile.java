@@ -74,6 +74,11 @@ public final class MarkFile {
         return new MarkFile(disk, dir.member(), "forcing");
     }
 
+    /** The mark of a member whose last start had {@code --force-new-cluster}. */
+    public static MarkFile ofForceFlag(Disk disk, DataDir dir) {
+        return new MarkFile(disk, dir.member(), "force-flag");
+    }
+
     /**
      * The mark that keeps etcd and Plinth up to 0.4.0 from starting on the directory. These
      * programs refuse to start if a v2 proxy's directory exists beside {@code member}, so the mark
@@ -81,6 +86,10 @@ public final class MarkFile {
      */
     public static MarkFile blockingOlderPrograms(Disk disk, DataDir dir) {
         return new MarkFile(disk, dir.root(), DataDir.PROXY);
+    }
+
+    public Path path() {
+        return path;
     }
 
     public boolean isSet() throws IOException {

@@ -13,6 +13,7 @@ import dev.plinth.server.state.cluster.MemberJson;
 import io.netty.buffer.Unpooled;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -113,6 +114,37 @@ public final class RemoteCluster {
             }
         }
         return null;
+    }
+
+    /**
+     * Whether the member at one of the URLs proves that this cluster has a quorum. etcd and Plinth
+     * both make a linearizable read before they say whether a downgrade is in progress. All URLs
+     * are asked at once, because those of lost machines take the whole timeout.
+     */
+    public boolean hasQuorum(List<String> urls, long clusterId, long timeoutNanos) {
+        return urls.stream()
+                .map(url -> provesQuorum(url, MemberIds.text(clusterId), timeoutNanos))
+                .toList()
+                .stream()
+                .anyMatch(CompletableFuture::join);
+    }
+
+    private CompletableFuture<Boolean> provesQuorum(String url, String cluster, long timeoutNanos) {
+        try {
+            return http.get(
+                            PeerUrl.of(url),
+                            "/downgrade/enabled",
+                            _ -> {},
+                            timeoutNanos,
+                            RESPONSE_BYTES_MAX)
+                    .orTimeout(timeoutNanos, TimeUnit.NANOSECONDS)
+                    .handle((response, failure) ->
+                            failure == null
+                                    && response.status() == 200
+                                    && cluster.equals(response.headers().get(PeerHeaders.CLUSTER)));
+        } catch (IllegalArgumentException _) {
+            return CompletableFuture.completedFuture(false);
+        }
     }
 
     /** The hash of a member's keys at a revision; null if it has none or cannot be reached. */
