@@ -10,6 +10,7 @@ import dev.plinth.server.state.cluster.MemberIds;
 import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Compares the log of a stopped member with the backup of its store, for {@code plinth util
@@ -31,6 +32,13 @@ public record BackupComparison(boolean mayBeNewer, String text) {
         try {
             HistoryChoice choice = new HistoryChoice(archive);
             String id = MemberIds.text(clusterId);
+            Candidate successor = restoredSuccessor(choice, id);
+            if (successor != null) {
+                return new BackupComparison(
+                        /* mayBeNewer= */ true,
+                        "The backup of %s is newer: a restored cluster has taken this one's place, and has written history %s, up to %s."
+                                .formatted(store, successor.name(), successor.last()));
+            }
             choice.restrictToClusterId(id);
             List<Candidate> current = choice.currentHistories(choice.named(/* name= */ ""));
             for (Candidate each : current.reversed()) {
@@ -57,5 +65,28 @@ public record BackupComparison(boolean mayBeNewer, String text) {
                     "Cannot compare %s with the backup: %s"
                             .formatted(store, SafeText.of(Failures.text(e).replace("\n ", ""))));
         }
+    }
+
+    /**
+     * The newest history of a cluster that has replaced the one with this ID; null if there is
+     * none. A restore begins another log, so the indexes of the two say nothing about their order.
+     */
+    private static @Nullable Candidate restoredSuccessor(HistoryChoice choice, String id)
+            throws IOException {
+        List<Candidate> all = choice.named(/* name= */ "");
+        List<Candidate> current = choice.currentHistories(all);
+        if (current.stream().anyMatch(each -> each.cluster().equals(id))) {
+            return null;
+        }
+        for (Candidate own : all.reversed()) {
+            if (own.cluster().equals(id)) {
+                for (Candidate later : choice.descendantsOf(own).reversed()) {
+                    if (current.contains(later)) {
+                        return later;
+                    }
+                }
+            }
+        }
+        return null;
     }
 }
