@@ -129,7 +129,8 @@ class LogQueueTest {
         Log log = new Log(sink, "");
         log.info("first");
         target.entered.join();
-        log.info("long", "text", "x".repeat(100_000));
+        String text = "x".repeat(JsonText.TEXT_CHARS_MAX);
+        log.info("long", "a", text, "b", text, "c", text, "d", text);
         log.fatal("last");
 
         log.drain();

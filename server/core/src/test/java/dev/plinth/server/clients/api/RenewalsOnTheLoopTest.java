@@ -68,6 +68,8 @@ final class RenewalsOnTheLoopTest {
 
     private void whileLocked(Runnable loop) {
         lessor.grant(OTHER_LEASE, 100, 0);
+        SlowUser earlier = new SlowUser(() -> {});
+        lessor.passed(earlier, lessor.keysToCheck(OTHER_LEASE, earlier));
         Runnable elsewhere = () -> assertTimeoutPreemptively(Duration.ofSeconds(10), loop::run);
         var _ = lessor.keysToCheck(OTHER_LEASE, new SlowUser(elsewhere));
     }
