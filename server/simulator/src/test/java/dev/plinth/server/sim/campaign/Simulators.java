@@ -5,6 +5,7 @@ import dev.plinth.server.sim.ServerSimulationCampaign;
 import dev.plinth.server.sim.admission.AdmissionSimulation;
 import dev.plinth.server.sim.availability.TwinSimulation;
 import dev.plinth.server.sim.keyspaces.KeyspaceSimulation;
+import dev.plinth.server.sim.operator.OperatorSimulation;
 import dev.plinth.server.sim.steward.StewardSeed;
 import java.util.List;
 import java.util.function.Consumer;
@@ -21,7 +22,8 @@ final class Simulators {
                     new Simulator("steward", 3, 1, StewardSeed::inStatefulSet),
                     new Simulator("steward-machines", 1, 1, StewardSeed::onMachines),
                     new Simulator("admission", 2, 10, AdmissionSimulation::outcome),
-                    new Simulator("keyspaces", 3, 1, KeyspaceSimulation::run));
+                    new Simulator("keyspaces", 3, 1, KeyspaceSimulation::run),
+                    new Simulator("operator", 3, 11, OperatorSimulation::run));
 
     private Simulators() {}
 

@@ -27,6 +27,8 @@ final class AgreementCheck {
 
     /** Runs the check, and returns the machines whose main stores serve. */
     static List<Machine> run(World world) {
+        // A member that has just started serves before all others have dialed it.
+        world.pass(PeerLinks.DIAL_NANOS);
         List<Machine> serving = new ArrayList<>();
         for (String store : STORES) {
             List<MemberProcess> readers = serving(world, store);

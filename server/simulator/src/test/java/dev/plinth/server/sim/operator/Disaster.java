@@ -69,6 +69,10 @@ final class Disaster extends Procedure {
 
     @Override
     void run(boolean hasSlip) {
+        // Moments between two histories cannot be restored. An idle keyspace begins its next
+        // history only with a write, so make sure that the operator's moment is in one.
+        cluster.write(1);
+        var _ = world.ledger.awaitBackup(cluster);
         run(hasSlip, Past.of(cluster));
     }
 
@@ -76,7 +80,13 @@ final class Disaster extends Procedure {
      * @param past a state within the retention, to which the operator may choose to go back
      */
     void run(boolean hasSlip, Past past) {
-        Slip slip = draw(Slip.values(), hasSlip);
+        // The cluster ID alone keeps out a member of an older release, so try that more often.
+        boolean prefersOldDirectory =
+                hasSlip
+                        && cluster.machines.getFirst().runsOlderRelease
+                        && world.random.nextBoolean();
+        Slip slip =
+                prefersOldDirectory ? announce(Slip.OLD_DIRECTORY) : draw(Slip.values(), hasSlip);
         lose(past);
         List<Machine> some = world.someOf(cluster.machines);
         switch (slip) {

@@ -4,21 +4,25 @@ import static dev.plinth.server.sim.PlantedBug.atStart;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.plinth.server.backup.archive.Lineage;
 import dev.plinth.server.sim.MutantLoader;
 import dev.plinth.server.sim.PlantedBug;
 import dev.plinth.server.sim.ServerSimulationCampaign;
 import dev.plinth.server.sim.campaign.Outcome;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberJson;
+import dev.plinth.server.state.cluster.Membership;
 import dev.plinth.walio.peers.Sizes;
 import java.lang.classfile.CodeBuilder;
 import java.lang.classfile.CodeTransform;
+import java.lang.classfile.instruction.InvokeInstruction;
 import java.lang.constant.ClassDesc;
 import java.lang.constant.ConstantDescs;
 import java.lang.constant.MethodTypeDesc;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -39,62 +43,85 @@ class OperatorSimulationTest {
         /** A member takes the voters from its database. */
         VOTERS_FROM_DATABASE(
                 "agreement",
-                "server.state.cluster.Membership",
-                "correct",
-                atStart(CodeBuilder::return_)),
+                in(
+                        "server.boot.engine.StorageOpener",
+                        "open",
+                        inPlaceOfCall(Membership.class, "correct", CodeBuilder::pop2))),
         /** The addition of a learner carries no limit, so each member goes by its own flag. */
         LEARNERS_BY_OWN_FLAG(
                 "agreement|advice",
-                "server.state.cluster.MemberJson",
-                "writeLearnerAddition",
-                atStart(code ->
-                        code.aload(0)
-                                .invokestatic(
-                                        ClassDesc.of(MemberJson.class.getName()),
-                                        "write",
-                                        MethodTypeDesc.of(
-                                                ConstantDescs.CD_String,
-                                                ClassDesc.of(ClusterMember.class.getName())))
-                                .areturn())),
+                in(
+                        "server.replication.reconfiguration.ClusterOperations",
+                        "add",
+                        inPlaceOfCall(
+                                MemberJson.class,
+                                "writeLearnerAddition",
+                                code ->
+                                        code.pop2()
+                                                .invokestatic(
+                                                        type(MemberJson.class),
+                                                        "write",
+                                                        MethodTypeDesc.of(
+                                                                ConstantDescs.CD_String,
+                                                                type(ClusterMember.class)))))),
         /** A replica with a small quota raises the alarm that stops all writes. */
         REPLICA_RAISES_ALARM(
                 "advice",
-                "server.state.apply.BackendQuota",
-                "enforceOnlyAsVoter",
-                atStart(CodeBuilder::return_)),
+                in(
+                        "server.state.apply.BackendQuota",
+                        "enforceOnlyAsVoter",
+                        atStart(CodeBuilder::return_)),
+                in("server.state.apply.AlarmStore", "raisesNoSpace", returning(false))),
         /** Members do not compare their origins. */
         ORIGIN_IGNORED(
-                "agreement",
-                "server.state.origin.Origin",
-                "conflictsWith",
-                atStart(code -> code.iconst_0().ireturn())),
+                "agreement", in("server.state.origin.Origin", "conflictsWith", returning(false))),
         /** A cluster that was restored from a backup gets the ID that its flags give. */
         CLUSTER_ID_FROM_FLAGS(
-                "agreement",
-                "tools.util.SnapshotRestore$RestoredMainStore",
-                "keepsEtcdId",
-                atStart(code -> code.iconst_1().ireturn())),
+                "agreement|advice",
+                in(
+                        "tools.util.KeyspaceRestore",
+                        "run",
+                        inPlaceOfCall(Lineage.class, "next", CodeBuilder::pop))),
         /** A cluster applies its retention to the histories of other clusters. */
-        OTHER_HISTORIES_EXPIRE(
-                "backup",
-                "server.backup.Expiry",
-                "isDebris",
-                atStart(code -> code.iconst_1().ireturn())),
+        OTHER_HISTORIES_EXPIRE("backup", in("server.backup.Expiry", "isDebris", returning(true))),
         /** A member starts on the directory of a restore that has failed. */
         MARKER_IGNORED(
                 "failed step",
-                "server.state.storage.DataDir",
-                "hasMemberBesideEmptyMarker",
-                atStart(code -> code.iconst_1().ireturn()));
+                in("server.state.storage.DataDir", "hasMemberBesideEmptyMarker", returning(true)));
 
         private final String check;
 
         @SuppressWarnings("ImmutableEnumChecker") // never changed
-        private final PlantedBug.Change change;
+        private final List<PlantedBug.Change> changes;
 
-        Bug(String check, String type, String method, CodeTransform code) {
+        Bug(String check, PlantedBug.Change... changes) {
             this.check = check;
-            this.change = new PlantedBug.Change("dev.plinth." + type, method, code);
+            this.changes = List.of(changes);
+        }
+
+        private static PlantedBug.Change in(String type, String method, CodeTransform code) {
+            return new PlantedBug.Change("dev.plinth." + type, method, code);
+        }
+
+        private static CodeTransform returning(boolean result) {
+            return atStart(code -> code.loadConstant(result ? 1 : 0).ireturn());
+        }
+
+        private static CodeTransform inPlaceOfCall(
+                Class<?> owner, String method, Consumer<CodeBuilder> replacement) {
+            return (code, element) -> {
+                if (element instanceof InvokeInstruction call
+                        && call.owner().asSymbol().equals(type(owner))
+                        && call.name().equalsString(method)) {
+                    replacement.accept(code);
+                } else {
+                    code.with(element);
+                }
+            };
+        }
+
+        private static ClassDesc type(Class<?> type) {
+            return ClassDesc.of(type.getName());
         }
     }
 
@@ -141,7 +168,11 @@ class OperatorSimulationTest {
     @ParameterizedTest
     @EnumSource
     void bugChangesItsTarget(Bug bug) throws ClassNotFoundException {
-        assertThat(new MutantLoader(List.of(bug.change)).takesEffect(bug.change)).isTrue();
+        for (PlantedBug.Change change : bug.changes) {
+            assertThat(new MutantLoader(bug.changes).takesEffect(change))
+                    .as(change.method())
+                    .isTrue();
+        }
     }
 
     /**
@@ -154,7 +185,7 @@ class OperatorSimulationTest {
     void plantedBugIsFound(Bug bug) throws ReflectiveOperationException {
         assumeTrue(bug.name().matches(System.getProperty("plinth.operator.sim.bug", ".*")));
         Object violation =
-                new MutantLoader(List.of(bug.change))
+                new MutantLoader(bug.changes)
                         .loadClass(OperatorSimulation.class.getName())
                         .getMethod("firstViolation", long.class, int.class, String.class)
                         .invoke(null, 1L, BUG_SEEDS, bug.check);

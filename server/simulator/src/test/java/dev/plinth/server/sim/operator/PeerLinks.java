@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
 final class PeerLinks implements PeerTransport, OriginStore.Peers {
     static final long DELAY_NANOS = 300_000;
 
-    private static final long DIAL_NANOS = 200 * MILLI;
+    static final long DIAL_NANOS = 200 * MILLI;
 
     /** Connections seem this much older, so that a change of the members need not wait for them. */
     private static final long AGE_NANOS = 5 * SECOND;

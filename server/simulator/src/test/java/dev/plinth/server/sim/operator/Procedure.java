@@ -52,9 +52,13 @@ abstract class Procedure implements Troubleshooter.Remedies {
         }
     }
 
-    /** Draws a slip, and counts it. The first constant stands for none. */
+    /** Draws a slip. The first constant stands for none. */
     final <T extends Enum<T>> T draw(T[] slips, boolean hasSlip) {
-        T slip = slips[hasSlip ? 1 + world.random.nextInt(slips.length - 1) : 0];
+        return announce(slips[hasSlip ? 1 + world.random.nextInt(slips.length - 1) : 0]);
+    }
+
+    /** Notes the slip that this run will make, and returns it. */
+    final <T extends Enum<T>> T announce(T slip) {
         world.tell("procedure " + nameOf(slip));
         world.count(nameOf(slip));
         return slip;
