@@ -209,7 +209,11 @@ class RealGroupTest {
             disk.makeDurableDirectory(Path.of("/data"));
             replica =
                     WholeMember.start(
-                            WholeMember.config(List.of("--data-dir=/data", "--max-learners=9")),
+                            // Like a keyspace, it has no limit of learners.
+                            WholeMember.config(
+                                    List.of(
+                                            "--data-dir=/data",
+                                            "--max-learners=" + Long.MAX_VALUE)),
                             joining,
                             new WholeMember.Surroundings(
                                     disk,

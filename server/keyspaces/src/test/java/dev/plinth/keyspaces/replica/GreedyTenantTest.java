@@ -210,12 +210,17 @@ class GreedyTenantTest {
 
     @Test
     void quotasOfPrefixesAreLimited() throws Exception {
-        String key = "/plinth/quota/" + LONG.repeat(20);
-        succeed(KVGrpc.getPutMethod(), put(key));
-        assertRefused(greedy.call(KVGrpc.getPutMethod(), put(key + "2")), "prefix quotas");
+        String large = "/plinth/quota/" + LONG.repeat(20);
+        assertRefused(greedy.call(KVGrpc.getPutMethod(), put(large)), "prefix quotas");
+        // Smaller ones are accepted until they are over the limit together.
+        String key = "/plinth/quota/" + LONG.repeat(5);
+        for (int i = 0; i < 3; i++) {
+            succeed(KVGrpc.getPutMethod(), put(key + i));
+        }
+        assertRefused(greedy.call(KVGrpc.getPutMethod(), put(key + 3)), "prefix quotas");
         succeed(
                 KVGrpc.getDeleteRangeMethod(),
-                DeleteRangeRequest.newBuilder().setKey(ByteString.copyFromUtf8(key)).build());
+                DeleteRangeRequest.newBuilder().setKey(ByteString.copyFromUtf8(key + 0)).build());
         succeed(KVGrpc.getPutMethod(), put("k"));
     }
 

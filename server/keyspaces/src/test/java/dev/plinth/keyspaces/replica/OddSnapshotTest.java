@@ -105,7 +105,7 @@ class OddSnapshotTest {
                 database(in -> {
                     in.apply(SchemaBucket.AUTH_ROLES)
                             .put("role".getBytes(US_ASCII), role.build().toByteArray());
-                    for (int i = 0; i < 100; i++) {
+                    for (int i = 0; i < 1000; i++) {
                         in.apply(SchemaBucket.AUTH_USERS)
                                 .put(
                                         ("u" + i).getBytes(US_ASCII),

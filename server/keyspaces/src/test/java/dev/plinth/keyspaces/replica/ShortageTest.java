@@ -272,7 +272,6 @@ class ShortageTest extends OnSmallDisks {
 
     @Test
     void prefixQuotasStopAllPuts() throws Exception {
-        limit(Kind.SETTINGS, 5000);
         succeed(
                 client,
                 KVGrpc.getPutMethod(),
@@ -280,6 +279,7 @@ class ShortageTest extends OnSmallDisks {
                         .setKey(ByteString.copyFromUtf8("/plinth/quota/" + "x".repeat(100_000)))
                         .setValue(ByteString.copyFromUtf8("keys=1"))
                         .build());
+        limit(Kind.SETTINGS, 5000);
         assertThat(put(client, "k", 1)).asString().contains("prefix quotas");
         assertRefuses(Obstacle.SETTINGS, 503);
         makeRoom(client, store);

@@ -92,7 +92,6 @@ public final class ApplyLoop implements Agent {
     private final AppliedIndex appliedIndex;
     private final Log log;
     private final RaftInbox inbox;
-    private final boolean startedWithEntries;
 
     /** Gets the first index of each batch, before it is applied. */
     private final LongConsumer onBatch;
@@ -161,7 +160,9 @@ public final class ApplyLoop implements Agent {
         this.appliedIndex = appliedIndex;
         this.onBatch = onBatch;
         this.log = log;
-        this.startedWithEntries = appliedIndex.get() > 0;
+        if (appliedIndex.get() > 0) {
+            membership.presumeDisputedEntry();
+        }
         this.lastView = membership.view();
         views.put(appliedIndex.get(), lastView);
         if (backend.consistentTerm() > 0) {
@@ -269,11 +270,11 @@ public final class ApplyLoop implements Agent {
     }
 
     /**
-     * Whether a new member might get another state than this one by replaying the whole log. That
-     * is assumed for the entries of earlier starts. Only for the apply loop.
+     * Whether a new member might get another state than this one by replaying the whole log. Only
+     * for the apply loop.
      */
     boolean mayHaveDisputedEntry() {
-        return startedWithEntries || membership.hasDisputedEntry();
+        return membership.hasDisputedEntry();
     }
 
     /** The size of all entries applied since the start. Only for the apply loop. */

@@ -129,11 +129,22 @@ public final class Membership implements ClusterState {
 
     /** etcd 3.5 also replays the additions since the last snapshot at each of its starts. */
     private void markDisputedAddition() {
-        // No version limits the learners of a keyspace.
-        if (limit.learnersMax() < Long.MAX_VALUE) {
+        if (limitsLearners()) {
             markDisputedEntry();
             needsSnapshot = true;
         }
+    }
+
+    /** Call this at a start with applied entries, because nothing records whether one was disputed. */
+    public void presumeDisputedEntry() {
+        if (limitsLearners()) {
+            markDisputedEntry();
+        }
+    }
+
+    /** This is false in a keyspace, whose learners no version limits, and which has no etcd. */
+    private boolean limitsLearners() {
+        return limit.learnersMax() < Long.MAX_VALUE;
     }
 
     /** Whether a snapshot has become necessary since the last call. Only for the apply loop. */
