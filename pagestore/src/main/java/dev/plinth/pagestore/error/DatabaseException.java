@@ -104,7 +104,10 @@ public abstract sealed class DatabaseException extends dev.plinth.pagestore.Data
         }
     }
 
-    /** A system call failed. After a failed write or sync, the database accepts no more writes. */
+    /**
+     * A system call failed. A full disk only rolls the transaction back. After any other failed
+     * write or sync, the database accepts no more writes, and {@code acceptsWrites} says so.
+     */
     public static final class Failed extends dev.plinth.pagestore.DatabaseException.Failed {
         /** Creates an exception for a system call that has just failed. */
         public Failed(Path file, String action, IOException cause) {
@@ -140,7 +143,7 @@ public abstract sealed class DatabaseException extends dev.plinth.pagestore.Data
     public static final class FreePagesNotLoaded
             extends dev.plinth.pagestore.DatabaseException.FreePagesNotLoaded {}
 
-    /** There is no bucket with this name. */
+    /** There is no bucket with this name, or a handle's bucket was deleted. */
     public static final class BucketNotFound
             extends dev.plinth.pagestore.DatabaseException.BucketNotFound {}
 
