@@ -55,8 +55,11 @@ final class FlagChange extends Procedure {
             }
         }
         if (world.random.nextBoolean()) {
-            // Moments between two histories cannot be restored, and a new key may begin one.
-            boolean isContinued = !change.getKey().startsWith("backup");
+            // Moments between two histories cannot be restored, and a new key may begin one. So may
+            // a simulated older release, because it loses its origin at each stop.
+            boolean isContinued =
+                    !change.getKey().startsWith("backup")
+                            && cluster.machines.stream().noneMatch(each -> each.runsOlderRelease);
             var _ = world.ledger.awaitBackup(cluster);
             new Disaster(cluster, /* mayUseSnapshot= */ false)
                     .run(/* hasSlip= */ false, isContinued ? past : Disaster.Past.of(cluster));
