@@ -67,7 +67,9 @@ class WayBackTest {
         assertThat(doctor(member("3.5.0", 0, LEARNER)).text()).contains("open");
         assertThat(doctor(member("3.6.0", 0, LEARNER, LEARNER)).text()).contains("open");
         assertThat(doctor(member("3.5.0", 0, LEARNER, LEARNER)).text())
-                .contains("allows one learner, and the cluster has 2", "promote or remove the others");
+                .contains(
+                        "allows one learner, and the cluster has 2",
+                        "promote or remove the others");
     }
 
     @Test

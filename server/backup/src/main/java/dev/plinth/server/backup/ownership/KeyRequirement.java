@@ -1,6 +1,5 @@
 package dev.plinth.server.backup.ownership;
 
-import dev.plinth.server.state.cluster.HistoryId.Beginning;
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.BackupHistory;
 import dev.plinth.server.backup.archive.Ids;
@@ -8,6 +7,7 @@ import dev.plinth.server.backup.archive.Lineage;
 import dev.plinth.server.backup.archive.Segment;
 import dev.plinth.server.backup.archive.SegmentListing;
 import dev.plinth.server.state.cluster.HistoryId;
+import dev.plinth.server.state.cluster.HistoryId.Beginning;
 import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -63,7 +63,8 @@ public final class KeyRequirement {
             BackupHistory history = listing.history(segment);
             // The cluster ID is only a guess, because the same flags give the same one.
             boolean isLikelyOwn =
-                    Lineage.isSame(history.cluster(), cluster) && !(knowsSource && history.owner() != null);
+                    Lineage.isSame(history.cluster(), cluster)
+                            && !(knowsSource && history.owner() != null);
             boolean counts =
                     newestOwn == null
                             ? segment.label() == null

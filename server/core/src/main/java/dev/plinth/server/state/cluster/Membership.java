@@ -135,7 +135,9 @@ public final class Membership implements ClusterState {
         }
     }
 
-    /** Call this at a start with applied entries, because nothing records whether one was disputed. */
+    /**
+     * Call this at a start with applied entries, because nothing records whether one was disputed.
+     */
     public void presumeDisputedEntry() {
         if (limitsLearners()) {
             markDisputedEntry();

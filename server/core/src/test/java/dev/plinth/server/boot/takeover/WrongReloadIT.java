@@ -1,6 +1,5 @@
 package dev.plinth.server.boot.takeover;
 
-
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
@@ -75,7 +74,8 @@ class WrongReloadIT {
         Collections.shuffle(names, new Random(Long.getLong("plinth.seed", 1)));
         try (SteadyWriter writer = new SteadyWriter(List.of(node))) {
             for (String name : names.subList(0, Math.min(Sizes.of(SLICE, 1_000), names.size()))) {
-                boolean isComplete = reload(node, Objects.requireNonNull(mistakes.get(name)).make());
+                boolean isComplete =
+                        reload(node, Objects.requireNonNull(mistakes.get(name)).make());
                 System.out.println(name + (isComplete ? ": complete" : ": refused"));
                 assertServes(node, writer, name);
                 for (Map.Entry<Path, byte[]> file : goodFiles.entrySet()) {

@@ -35,8 +35,6 @@ import org.jspecify.annotations.Nullable;
 final class Tools implements AutoCloseable {
     static final int NOT_INTERRUPTED = -1;
 
-    
-
     private static final Path SHARED_MEMORY = Path.of("/dev/shm");
     private static final int KILLED = 137;
 
@@ -64,8 +62,8 @@ final class Tools implements AutoCloseable {
     }
 
     /** Only the name counts: {@link ToolLibraries} opens no connection and reads no credentials. */
-static String bucketUrl(String name) {
-return "s3://" + name + "?region=none&credentials-file=none";
+    static String bucketUrl(String name) {
+        return "s3://" + name + "?region=none&credentials-file=none";
     }
 
     Target target(String url) {
