@@ -94,7 +94,7 @@ public final class OldHandles {
         Handle top = new Handle(transaction.root(), root);
         Handle handle = handles.isEmpty() || random.nextInt(5) == 0 ? top : pick(handles);
         // The top bucket gets only buckets, as in bbolt.
-        switch (random.nextInt(handle == top ? 6 : 16)) {
+        switch (random.nextInt(handle.equals(top) ? 6 : 16)) {
             case 0, 1, 2, 3 -> use(handle, this::openChild);
             case 4 -> use(handle, this::deleteChild);
             case 5 -> use(handle, from -> move(from, handles.isEmpty() ? top : pick(handles)));
