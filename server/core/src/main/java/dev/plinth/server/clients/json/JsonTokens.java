@@ -197,11 +197,11 @@ final class JsonTokens {
     }
 
     private static void removeLineBreaks(ByteBuffer text) {
-        byte[] bytes = text.array();
         int kept = 0;
         for (int i = 0; i < text.limit(); i++) {
-            if (bytes[i] != '\n' && bytes[i] != '\r') {
-                bytes[kept++] = bytes[i];
+            byte next = text.get(i);
+            if (next != '\n' && next != '\r') {
+                text.put(kept++, next);
             }
         }
         text.limit(kept);
@@ -210,16 +210,18 @@ final class JsonTokens {
     /** Returns null if the text is invalid, and then leaves the buffer's position as it was. */
     private static @Nullable ByteString decode(Base64.Decoder decoder, ByteBuffer text) {
         try {
-            ByteBuffer bytes = decoder.decode(text);
-            return UnsafeByteOperations.unsafeWrap(bytes.array(), 0, bytes.limit());
+            return wrap(decoder.decode(text));
         } catch (IllegalArgumentException _) {
             return null;
         }
     }
 
     private ByteString unescaped(int from, int to) {
-        ByteBuffer text = unescapedBytes(from, to);
-        return UnsafeByteOperations.unsafeWrap(text.array(), 0, text.limit());
+        return wrap(unescapedBytes(from, to));
+    }
+
+    private static ByteString wrap(ByteBuffer bytes) {
+        return UnsafeByteOperations.unsafeWrap(bytes.array(), bytes.arrayOffset(), bytes.limit());
     }
 
     /** Returns a range of a string with its escape sequences resolved, which is never longer. */
