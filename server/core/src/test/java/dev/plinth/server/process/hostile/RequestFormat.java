@@ -46,7 +46,7 @@ enum RequestFormat {
         }
     },
     JSON(4 << 20) {
-        /** Bytes must be base64, so the text's length must be a multiple of four. */
+        // Bytes must be base64, so the text's length must be a multiple of four.
         @Override
         byte[] text(String text) {
             return ascii('"' + text + '"');
