@@ -6,6 +6,7 @@ import dev.plinth.server.backup.restore.HistoryChoice.Candidate;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.cluster.ClusterMember;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -20,11 +21,14 @@ import java.util.Set;
 public final class LaterHistories {
     private final BackupKeyspaces backup;
 
-    /** The last history of each cluster ID, in the order in which these clusters began. */
-    private final SequencedMap<String, Candidate> lastByCluster = new LinkedHashMap<>();
+    /**
+     * The histories of each cluster ID, the oldest first, in the order in which these IDs appeared.
+     * A lost cluster shares its ID with an empty one that was founded with the same flags.
+     */
+    private final SequencedMap<String, List<Candidate>> byCluster = new LinkedHashMap<>();
 
     private final Set<String> relatedClusters;
-    private final Map<String, ClusterRows> rowsByCluster = new HashMap<>();
+    private final Map<String, ClusterRows> rowsByHistory = new HashMap<>();
 
     /**
      * Prepares the reading.
@@ -38,17 +42,16 @@ public final class LaterHistories {
         this.backup = backup;
         this.relatedClusters = Set.copyOf(relatedClusters);
         for (Candidate each : histories) {
-            if (each.first() != null) {
-                lastByCluster.put(each.cluster(), each);
-            } else {
-                lastByCluster.putIfAbsent(each.cluster(), each);
+            List<Candidate> own = byCluster.computeIfAbsent(each.cluster(), _ -> new ArrayList<>());
+            if (each.first() != null || own.isEmpty()) {
+                own.add(each);
             }
         }
     }
 
     /** The IDs of the clusters that these histories belong to, the oldest first. */
     public List<String> clusters() {
-        return List.copyOf(lastByCluster.keySet());
+        return List.copyOf(byCluster.keySet());
     }
 
     /**
@@ -60,9 +63,7 @@ public final class LaterHistories {
         if (count > 0 && !backup.names().isEmpty()) {
             for (String cluster : clusters().subList(0, count).reversed()) {
                 Catalog catalog =
-                        relatedClusters.contains(cluster)
-                                ? rowsOf(cluster).catalog()
-                                : Catalog.EMPTY;
+                        relatedClusters.contains(cluster) ? lastCatalogOf(cluster) : Catalog.EMPTY;
                 if (!catalog.equals(Catalog.EMPTY)) {
                     return catalog;
                 }
@@ -73,16 +74,29 @@ public final class LaterHistories {
 
     /** Whether the member with these peer URLs is known to have run in one of the clusters. */
     public boolean hasRun(String cluster, ClusterMember member) throws IOException {
-        return rowsOf(cluster).members().stream()
+        List<Candidate> histories = byCluster.get(cluster);
+        if (histories == null) {
+            return false;
+        }
+        return rowsOf(histories.getLast()).members().stream()
                 .anyMatch(each ->
                         each.peerUrls().equals(member.peerUrls()) && !each.clientUrls().isEmpty());
     }
 
-    private ClusterRows rowsOf(String cluster) throws IOException {
-        ClusterRows rows = rowsByCluster.get(cluster);
-        Candidate history = lastByCluster.get(cluster);
-        if (rows != null || history == null) {
-            return rows == null ? new ClusterRows() : rows;
+    private Catalog lastCatalogOf(String cluster) throws IOException {
+        for (Candidate history : byCluster.getOrDefault(cluster, List.of()).reversed()) {
+            Catalog catalog = rowsOf(history).catalog();
+            if (!catalog.equals(Catalog.EMPTY)) {
+                return catalog;
+            }
+        }
+        return Catalog.EMPTY;
+    }
+
+    private ClusterRows rowsOf(Candidate history) throws IOException {
+        ClusterRows rows = rowsByHistory.get(history.name());
+        if (rows != null) {
+            return rows;
         }
         rows = new ClusterRows();
         FailureTrackingTarget target = new FailureTrackingTarget(backup.target());
@@ -97,7 +111,7 @@ public final class LaterHistories {
                                     "Warning: cannot read history %s to its end, so the main store may admit clients that were shut out there: %s"
                                             .formatted(history.name(), Failures.text(e))));
         }
-        rowsByCluster.put(cluster, rows);
+        rowsByHistory.put(history.name(), rows);
         return rows;
     }
 }
