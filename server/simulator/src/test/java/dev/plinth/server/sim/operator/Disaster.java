@@ -38,6 +38,7 @@ final class Disaster extends Procedure {
 
     private final boolean mayUseSnapshot;
     private Restorer restorer;
+    private boolean hasMovedAside;
     private boolean hasStartedOver;
     private boolean mustCloseMainStore;
 
@@ -91,7 +92,7 @@ final class Disaster extends Procedure {
         List<Machine> some = world.someOf(cluster.machines);
         switch (slip) {
             case NONE -> restorer.restoreAll();
-            case SKIPPED, REPEATED -> perform(steps(), ofSteps(slip));
+            case SKIPPED, REPEATED -> performSteps(slip);
             case NOT_RESTORED -> restoreAllBut(some, this::moveAside, "does not restore");
             case RESTORE_FAILS -> restoreAllBut(some, this::failToRestore, "fails to restore");
             case INTERRUPTED -> restoreAllBut(some, this::interrupt, "interrupts the restore of");
@@ -161,6 +162,14 @@ final class Disaster extends Procedure {
                 isNeeded || world.random.nextInt(3) == 0 ? "token" + world.nextNumber() : usual);
     }
 
+    private void performSteps(Slip slip) {
+        perform(steps(), ofSteps(slip));
+        if (!hasMovedAside) {
+            // A sole member runs on its old directory again, and its retention applies.
+            world.ledger.resumeRetention();
+        }
+    }
+
     private List<Step> steps() {
         List<Step> steps = new ArrayList<>();
         for (Machine machine : cluster.machines) {
@@ -172,6 +181,7 @@ final class Disaster extends Procedure {
     }
 
     private void moveAside(Machine machine) {
+        hasMovedAside = true;
         machine.replaceDirectory(DirectoryCopy.empty());
         machine.runsOlderRelease = false;
     }
