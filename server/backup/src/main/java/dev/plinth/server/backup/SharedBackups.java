@@ -1,5 +1,6 @@
 package dev.plinth.server.backup;
 
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.Target;
 import dev.plinth.server.boot.extension.MemberExtension;
@@ -199,7 +200,13 @@ public final class SharedBackups implements AutoCloseable {
 
     /** Passes on a change of the main store's ID. Returns the nanoseconds until the next call. */
     private long readMainId(BackupLeadership main) {
-        HistoryId stored = main.historyId();
+        HistoryId stored;
+        try {
+            stored = main.historyId();
+        } catch (DatabaseException _) {
+            // The main store reports its own damage. The ID is readable again after its repair.
+            return MAIN_ID_POLL_NANOS;
+        }
         String id = stored == null ? "" : stored.id();
         if (!id.equals(mainId)) {
             mainId = id;
