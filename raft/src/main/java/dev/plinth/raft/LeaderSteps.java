@@ -422,6 +422,11 @@ final class LeaderSteps {
     }
 
     private void handleAppendAccepted(long from, long index, Progress progress) {
+        if (U64.lt(raft.log.lastIndex(), index)) {
+            // This member has another log, for example from an earlier restore. It would count as
+            // having stored entries that it has never received.
+            return;
+        }
         // While we probe, a response that only repeats the match index counts too: it shows where
         // the logs agree.
         boolean hasAdvanced = progress.maybeUpdate(index);

@@ -107,6 +107,18 @@ class RawNodeTest {
     }
 
     @Test
+    void acknowledgementBeyondTheLeadersLogCommitsNothing() throws Exception {
+        Subject leader = new Subject(1L, 2L, 3L).elected();
+        leader.step(Message.of(MessageType.APP_RESP).from(2).term(leader.term()).index(9));
+        leader.drain();
+        assertThat(leader.raw.basicStatus().hardState().commit()).isEqualTo(1);
+
+        leader.step(Message.of(MessageType.APP_RESP).from(2).term(leader.term()).index(2));
+        leader.drain();
+        assertThat(leader.raw.basicStatus().hardState().commit()).isEqualTo(2);
+    }
+
+    @Test
     void oneVoterElectsItselfCommitsAndRestarts() throws Exception {
         Subject first = new Subject(List.of(), List.of(), b -> b);
         first.raw.bootstrap(List.of(new Peer(1, Bytes.utf8("me"))));
