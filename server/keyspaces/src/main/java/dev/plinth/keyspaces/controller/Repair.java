@@ -31,6 +31,8 @@ final class Repair {
         DAMAGED,
         LOST,
         REMOVED,
+        /** The files may have writes that the others lack, so only an operator replaces them. */
+        OTHER_ORIGIN,
         /** An operator wants to replace files that may be sound. */
         ASKED
     }
@@ -170,7 +172,7 @@ final class Repair {
                 refuseRequest(freshSurvey.whyNoLeader());
             }
             retryLater(currentDefect);
-        } else if (context.host().repairsItself()
+        } else if ((context.host().repairsItself() && currentDefect.cause() != Cause.OTHER_ORIGIN)
                 || request != null
                 || currentDefect.cause() == Cause.REMOVED
                 || (assignedReplicaId != null && leader.removed().contains(assignedReplicaId))) {

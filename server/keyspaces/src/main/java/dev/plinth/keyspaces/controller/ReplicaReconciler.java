@@ -243,6 +243,7 @@ final class ReplicaReconciler {
             case REMOVED ->
                     repair.markNeeded(
                             Repair.Cause.REMOVED, "the keyspace has removed this member's replica");
+            case OTHER_ORIGIN -> repair.markNeeded(Repair.Cause.OTHER_ORIGIN, stopReason.reason());
             case FAILED ->
                     operations.reportTrouble(
                             "its replica has failed, and starts again: " + stopReason.reason());

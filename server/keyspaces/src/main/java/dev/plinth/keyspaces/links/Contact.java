@@ -2,7 +2,9 @@ package dev.plinth.keyspaces.links;
 
 import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
+import dev.plinth.server.replication.peer.codec.OriginNotice;
 import dev.plinth.server.replication.peer.codec.StreamFormatException;
+import dev.plinth.server.state.origin.Origin;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
@@ -32,6 +34,9 @@ final class Contact {
     /** Whether the other side has reported that it is ready; see {@link #begin}. */
     private boolean isRemoteReady;
 
+    private boolean remoteReadsNotices;
+    private Origin announcedOrigin = Origin.NONE;
+    private volatile Origin remoteOrigin = Origin.NONE;
     private boolean isClosed;
 
     Contact(
@@ -73,6 +78,11 @@ final class Contact {
         return sinceNanos;
     }
 
+    /** The origin that the other replica has last named. Any thread may call this. */
+    Origin remoteOrigin() {
+        return remoteOrigin;
+    }
+
     /**
      * Queues a message for the other replica, and returns false if it was dropped. Any thread may
      * call this.
@@ -103,6 +113,11 @@ final class Contact {
             tellRemoved();
             return false;
         }
+        if (replica.filter().refusesOrigin(remoteId(), remoteOrigin)) {
+            // The other replica may not know this one's origin yet, and gets no response.
+            queueForSmallLane();
+            return false;
+        }
         // A snapshot's message must come with its database, which never travels on a link.
         return message.type() != MessageType.SNAP && replica.filter().admits(message);
     }
@@ -112,7 +127,24 @@ final class Contact {
      * The other side sends no messages before that.
      */
     void begin(FrameWriter smallLane) {
-        writeControlFrame(smallLane, LinkFrame.Kind.TAKEN, /* value= */ 0);
+        smallLane.writeReady(replica.clusterId(), replica.runNumber(), remote.run());
+    }
+
+    /** Tells the other replica this one's origin, if that has changed. */
+    private void writeOrigin(FrameWriter smallLane) {
+        Origin origin = replica.origin();
+        if (remoteReadsNotices && !origin.equals(announcedOrigin)) {
+            announcedOrigin = origin;
+            Message notice = OriginNotice.of(origin);
+            smallLane.write(
+                    LinkFrame.Kind.MESSAGE,
+                    /* sequence= */ 0,
+                    replica.clusterId(),
+                    replica.runNumber(),
+                    remote.run(),
+                    notice,
+                    FrameWriter.size(notice));
+        }
     }
 
     private void writeControlFrame(FrameWriter smallLane, LinkFrame.Kind kind, long value) {
@@ -124,7 +156,11 @@ final class Contact {
         if (frame.senderRun != remote.run() || frame.receiverRun != replica.runNumber()) {
             return;
         }
-        if (message != null) {
+        if (frame.kind == LinkFrame.Kind.MESSAGE
+                && message != null
+                && OriginNotice.isNotice(message)) {
+            remoteOrigin = OriginNotice.origin(message);
+        } else if (message != null) {
             if (!hasArrivals) {
                 hasArrivals = true;
                 session.queueDelivery(this);
@@ -143,6 +179,10 @@ final class Contact {
         } else {
             // The first TAKEN frame comes from the other side's begin().
             isRemoteReady = true;
+            remoteReadsNotices = (frame.sequence & LinkFrame.READS_NOTICES) != 0;
+            if (!replica.origin().equals(Origin.NONE)) {
+                queueForSmallLane();
+            }
             replica.addContact(this);
         }
     }
@@ -164,6 +204,7 @@ final class Contact {
         if (isClosed) {
             return;
         }
+        writeOrigin(smallLane);
         long taken = inflow.pollBytesToReport();
         if (taken > 0) {
             writeControlFrame(smallLane, LinkFrame.Kind.TAKEN, taken);

@@ -50,6 +50,18 @@ final class FrameWriter {
                 .writeLong(value);
     }
 
+    /** Writes the first frame of a contact, which reports that no bytes have been taken yet. */
+    void writeReady(long clusterId, int senderRun, int receiverRun) {
+        writeHeaderStart(
+                        LinkFrame.HEADER_BYTES,
+                        LinkFrame.Kind.TAKEN,
+                        LinkFrame.READS_NOTICES,
+                        clusterId,
+                        senderRun,
+                        receiverRun)
+                .writeLong(0);
+    }
+
     /**
      * Writes a frame with a message.
      *

@@ -9,12 +9,19 @@ package dev.plinth.keyspaces.links;
  * </pre>
  *
  * <p>A <em>run</em> is a number that identifies one start of a replica, so that no frame for a
- * stopped replica reaches it after a restart. Only {@code DATA} frames have a sequence number. The
- * meaning of the value depends on the kind.
+ * stopped replica reaches it after a restart. Only {@code DATA} frames have a sequence number; the
+ * first {@code TAKEN} has {@link #READS_NOTICES} in its place. The meaning of the value depends on
+ * the kind.
  */
 final class LinkFrame {
     static final int HEADER_BYTES = 4 * Long.BYTES;
     static final int SEQUENCE_BITS = 56;
+
+    /**
+     * Says that the sender understands an {@code OriginNotice} in a {@code MESSAGE} frame. Releases
+     * up to 0.5.0 ignore this flag, but would warn of each notice.
+     */
+    static final long READS_NOTICES = 1;
 
     /** The kinds of frames. Their ordinals are their numbers on the wire. */
     enum Kind {

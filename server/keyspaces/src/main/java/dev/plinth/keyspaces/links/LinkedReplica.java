@@ -8,10 +8,12 @@ import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.peer.MessageFilter;
 import dev.plinth.server.replication.peer.MessageQueue;
 import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.origin.Origin;
 import java.util.Arrays;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,6 +45,8 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
 
     /** An array, because there are few contacts, and a map would box the ID for each message. */
     private volatile Contact[] contacts = {};
+
+    private volatile Supplier<Origin> origin = () -> Origin.NONE;
 
     // Guarded by this. Raft does not repeat proposals, so they wait here while a link is reopened.
     private @Nullable MessageQueue heldProposals;
@@ -93,6 +97,27 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
     /** The filter for incoming messages, which knows the replicas that the group has removed. */
     public MessageFilter filter() {
         return filter;
+    }
+
+    /** Makes this replica name its origin to the others, and ignore those with another one. */
+    public void compareOriginsWith(Supplier<Origin> local) {
+        origin = local;
+        filter.compareOriginsWith(local);
+    }
+
+    Origin origin() {
+        return origin.get();
+    }
+
+    /** The origin that another replica has named; unknown without a contact. */
+    public Origin originOf(long replicaId) {
+        Contact contact = contact(replicaId);
+        return contact == null ? Origin.NONE : contact.remoteOrigin();
+    }
+
+    /** Whether another replica is known to have another log than this one. */
+    public boolean hasOtherOrigin(long replicaId) {
+        return origin().conflictsWith(originOf(replicaId));
     }
 
     private @Nullable Contact contact(long replicaId) {
@@ -191,7 +216,7 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
     @Override
     public OptionalLong connectedSinceNanos(long replicaId) {
         Contact contact = contact(replicaId);
-        return contact == null || filter.isRemoved(replicaId)
+        return contact == null || filter.isRemoved(replicaId) || hasOtherOrigin(replicaId)
                 ? OptionalLong.empty()
                 : OptionalLong.of(contact.sinceNanos());
     }

@@ -38,10 +38,9 @@ public record KeyspacePolicy(long clusterId, OvercommitPool.Account overcommit)
         return false;
     }
 
-    /** Returns false, because each new or restored keyspace gets a cluster ID of its own. */
     @Override
-    public boolean hasOrigin() {
-        return false;
+    public boolean isFoundedWithNewId() {
+        return true;
     }
 
     @Override

@@ -12,6 +12,7 @@ import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.auth.AuthNames;
 import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.origin.OriginStore;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.io.Clock;
 import java.util.List;
@@ -32,6 +33,7 @@ final class GroupSettingsPublisher implements Agent {
 
     private final LocalMember member;
     private final InternalProposer proposer;
+    private final OriginStore origin;
     private final String name;
     private final Supplier<@Nullable CompatVersion> mainVersion;
     private final Runnable onAnnounced;
@@ -64,10 +66,12 @@ final class GroupSettingsPublisher implements Agent {
     GroupSettingsPublisher(
             LocalMember member,
             MemberContext context,
+            OriginStore origin,
             Supplier<@Nullable CompatVersion> mainVersion,
             Runnable onAnnounced) {
         this.member = member;
         this.proposer = new InternalProposer(member);
+        this.origin = origin;
         this.name = AuthNames.readable(context.config().identity().name());
         this.mainVersion = mainVersion;
         this.onAnnounced = onAnnounced;
@@ -102,7 +106,10 @@ final class GroupSettingsPublisher implements Agent {
         // A damaged replica cannot publish anything, but counts as announced because it can still
         // serve reads.
         if (!isAnnounced
-                && ((hasCaughtUp && self != null && isPublished(self))
+                && ((hasCaughtUp
+                                && self != null
+                                && isPublished(self)
+                                && !origin.awaitsFirstRequest())
                         || member.damage() != null)) {
             isAnnounced = true;
             onAnnounced.run();
@@ -152,8 +159,8 @@ final class GroupSettingsPublisher implements Agent {
     }
 
     /**
-     * Starts the first step that is still needed: catching up, publishing the name and URLs, or
-     * setting the version. Returns null if there is nothing to do now.
+     * Starts the first step that is still needed: catching up, publishing the name and URLs,
+     * completing the origin, or setting the version. Returns null if there is nothing to do now.
      */
     private @Nullable CompletionStage<Void> startNextStep() {
         ClusterMember self = self();
@@ -176,6 +183,9 @@ final class GroupSettingsPublisher implements Agent {
                                             .setName(name)
                                             .addAllClientUrls(clientUrls))
                             .build());
+        }
+        if (origin.awaitsFirstRequest()) {
+            return proposer.probe();
         }
         CompatVersion version = mainVersion.get();
         if (version == null

@@ -22,7 +22,9 @@ public interface Replica extends AutoCloseable {
         public enum Kind {
             DAMAGED,
             FAILED,
-            REMOVED
+            REMOVED,
+            /** Most other replicas have another log. */
+            OTHER_ORIGIN
         }
     }
 

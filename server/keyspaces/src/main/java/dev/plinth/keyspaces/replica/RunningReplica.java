@@ -45,6 +45,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -71,6 +72,7 @@ final class RunningReplica implements Replica {
     private final DiskWatchdog watchdog;
     private final ReplicaNetwork.Attachment network;
     private final PeerTransport transport;
+    private final BooleanSupplier isOutvoted;
     private final Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
             extensionCalls = new LinkedHashMap<>();
     private final AtomicBoolean isAnnouncedToExtensions = new AtomicBoolean();
@@ -158,7 +160,11 @@ final class RunningReplica implements Replica {
 
         settingsPublisher =
                 new GroupSettingsPublisher(
-                        consensus.member(), context, shared::mainClusterVersion, this::onAnnounced);
+                        consensus.member(),
+                        context,
+                        assembly.core().origin(),
+                        shared::mainClusterVersion,
+                        this::onAnnounced);
         AgentRunner.Driver publisherDriver =
                 threads.agents().newDriver(settingsPublisher, AgentRunner.Work.UPKEEP);
         settingsPublisher.wakeWith(publisherDriver::wake);
@@ -170,6 +176,7 @@ final class RunningReplica implements Replica {
 
         network = shared.network().attach(context, assembly.engine(), assembly.core(), parts);
         transport = network.transport();
+        isOutvoted = ReplicaOrigin.connect(assembly.core().origin(), openedMember, transport);
         member =
                 assembly.startLoops(
                         new ConnectedMember.Peers(
@@ -268,6 +275,11 @@ final class RunningReplica implements Replica {
      * full, because a full disk would stop all stores of this member.
      */
     private void checkDamageAndRoom() {
+        if (isOutvoted.getAsBoolean()) {
+            // It is part of no quorum, so its stop costs nothing.
+            lifecycle.markStopped(StopReason.Kind.OTHER_ORIGIN, ReplicaOrigin.OUTVOTED);
+            return;
+        }
         // A replica must apply every entry, so only stopping it keeps it from filling the disk.
         DiskQuota disk = services().memory().quotas().disk();
         lacksRoom = disk.mustStop();

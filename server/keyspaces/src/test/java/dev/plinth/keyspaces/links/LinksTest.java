@@ -8,6 +8,7 @@ import dev.plinth.raft.Message;
 import dev.plinth.raft.MessageType;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.state.cluster.ClusterView;
+import dev.plinth.server.state.origin.Origin;
 import dev.plinth.server.testing.QuietLog;
 import java.util.ArrayList;
 import java.util.List;
@@ -288,6 +289,40 @@ class LinksTest {
         net.run(SECOND);
         assertThat(one.got).isEmpty();
         assertThat(one.reaches(back)).isFalse();
+    }
+
+    @Test
+    void replicasIgnoreEachOtherOnceTheirOriginsAreKnownToDiffer() {
+        one.transport.compareOriginsWith(() -> new Origin(5, 6));
+        two.transport.compareOriginsWith(() -> new Origin(5, 0));
+        one.send(MessageType.VOTE, two, 1, 0);
+        net.run(SECOND);
+        assertThat(two.got).extracting(Message::index).containsExactly(1L);
+        assertThat(two.transport.originOf(one.id)).isEqualTo(new Origin(5, 6));
+
+        two.transport.compareOriginsWith(() -> new Origin(5, 7));
+        one.send(MessageType.APP, two, 2, 0);
+        net.run(SECOND);
+        // The refusal alone has told the sender.
+        assertThat(one.transport.hasOtherOrigin(two.id)).isTrue();
+        two.send(MessageType.VOTE, one, 3, 0);
+        otherOne.send(MessageType.VOTE, otherTwo, 4, 0);
+        net.run(SECOND);
+
+        assertThat(two.got).hasSize(1);
+        assertThat(one.got).isEmpty();
+        assertThat(one.reaches(two) || two.reaches(one)).isFalse();
+        assertThat(otherTwo.got).hasSize(1);
+    }
+
+    @Test
+    void replicaThatStartsAgainLearnsTheOriginWithoutAMessage() {
+        one.transport.compareOriginsWith(() -> new Origin(5, 6));
+        two.transport.close();
+        Side back = new Side(7, 2);
+        net.run(SECOND);
+        assertThat(back.transport.originOf(one.id)).isEqualTo(new Origin(5, 6));
+        assertThat(back.got).isEmpty();
     }
 
     @Test

@@ -266,7 +266,10 @@ public record MemberCore(
                         MarkFile.ofOrigin(context.disk(), context.dir()),
                         engine.backend(),
                         context.log());
-        if (policy.hasOrigin()) {
+        if (policy.isFoundedWithNewId()) {
+            int voters = engine.membership().view().confState().voters().size();
+            origin.beginReplica(engine.openedLog(), voters, engine.store(), auth.revision());
+        } else {
             boolean isFounder = !engine.initialPeers().isEmpty();
             origin.begin(engine.openedLog(), isFounder, engine.store(), auth.revision());
             if (context.config().cluster().forceNewCluster()) {

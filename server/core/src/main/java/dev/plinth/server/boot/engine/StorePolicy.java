@@ -33,9 +33,9 @@ public interface StorePolicy {
         return true;
     }
 
-    /** Whether members compare the origins of their logs, because the cluster ID is not enough. */
-    default boolean hasOrigin() {
-        return true;
+    /** Whether each founding gives the store a cluster ID that no other store has had. */
+    default boolean isFoundedWithNewId() {
+        return false;
     }
 
     /** Creates what hashes and checks passwords. */

@@ -42,6 +42,9 @@ public final class OriginStore {
     /** The digest of the log's first request; 0 unless this process has applied it. */
     private volatile long firstRequest;
 
+    /** Returns the origin of a replica's leader, if known. Null for the main store. */
+    private volatile @Nullable Supplier<@Nullable Origin> leadersOrigin;
+
     /** Creates a store that has no origin, until one of the {@code begin} methods is called. */
     public OriginStore(MarkFile file, Supplier<Backend> database, Log log) {
         this.file = file;
@@ -81,6 +84,33 @@ public final class OriginStore {
     }
 
     /**
+     * Like {@link #begin}, for the replica of a keyspace. Only a group that was restored on several
+     * members at once gets an origin, because any other has one founder and a new cluster ID.
+     */
+    public void beginReplica(OpenedLog opened, int voters, KeyValueStore store, long authRevision) {
+        if (voters > 1) {
+            begin(opened, /* isFounder= */ false, store, authRevision);
+        } else {
+            current = read();
+        }
+    }
+
+    /**
+     * Lets the apply loop complete a replica's origin, because an idle replica has no timer that
+     * could call {@link #complete}. Call this before the loops start.
+     *
+     * @param leaders returns the origin of the replica's leader; null if that is not known
+     */
+    public void completeWhileApplying(Supplier<@Nullable Origin> leaders) {
+        leadersOrigin = leaders;
+    }
+
+    /** Whether the origin lacks its branch only because no request has been applied yet. */
+    public boolean awaitsFirstRequest() {
+        return databaseAtLogStart != null;
+    }
+
+    /**
      * Begins a new branch if a forced start has just changed the members. The member does not know
      * those that were added while it was behind, so it cannot refuse them as removed.
      */
@@ -100,12 +130,26 @@ public final class OriginStore {
     /** The apply loop calls this with each request, before it applies it. */
     public void observeRequest(byte[] data, int offset, int length) {
         Backend expected = databaseAtLogStart;
+        // After a leader's snapshot, this request is not the first.
+        if (expected != null && expected.equals(database.get())) {
+            firstRequest = OriginDigests.ofBytes(data, offset, length);
+        }
+        Supplier<@Nullable Origin> leaders = leadersOrigin;
+        if (leaders != null && !current.isComplete()) {
+            if (firstRequest != 0) {
+                set(new Origin(current.base(), firstRequest));
+            } else {
+                takeFromLeader(leaders.get());
+            }
+        }
         if (expected != null) {
             databaseAtLogStart = null;
-            // After a leader's snapshot, this request is not the first.
-            if (expected.equals(database.get())) {
-                firstRequest = OriginDigests.ofBytes(data, offset, length);
-            }
+        }
+    }
+
+    private void takeFromLeader(@Nullable Origin leaders) {
+        if (leaders != null && leaders.isComplete() && !leaders.conflictsWith(current)) {
+            set(leaders);
         }
     }
 
@@ -126,9 +170,7 @@ public final class OriginStore {
         }
         Origin leaders = leads ? null : peers.originOf(leaderId);
         if (leaders != null && leaders.isComplete()) {
-            if (!leaders.conflictsWith(current)) {
-                set(leaders);
-            }
+            takeFromLeader(leaders);
         } else if (firstRequest != 0) {
             set(new Origin(current.base(), firstRequest));
         } else if (leads
