@@ -4,6 +4,7 @@ import dev.plinth.server.observability.Log;
 import dev.plinth.server.outbound.Connector;
 import dev.plinth.server.outbound.RouteResolver;
 import dev.plinth.server.outbound.Sockets;
+import dev.plinth.server.outbound.TcpKeepAlive;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
@@ -94,6 +95,7 @@ final class TcpForwarder implements AutoCloseable {
                 server -> {
                     server.pipeline().addLast(new Copier(client));
                     client.pipeline().addLast(new Copier(server));
+                    TcpKeepAlive.setTimes(client.getClass(), client.config()::setOption);
                     client.config().setKeepAlive(true).setAutoRead(true);
                 };
         connector

@@ -16,6 +16,8 @@ import java.nio.channels.SelectionKey;
 import java.nio.channels.Selector;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;
@@ -101,6 +103,37 @@ class TcpForwarderTest {
                 Socket server = first.accept()) {
             client.shutdownOutput();
             assertThat(server.getInputStream().read()).isEqualTo(-1);
+        }
+    }
+
+    @Test
+    void idleClientIsProbedWithinAMinute() throws IOException {
+        try (Socket client = dial();
+                Socket server = first.accept()) {
+            assertConnected(client, server);
+            assertThat(ticksUntilProbe(client)).isBetween(1L, 6_000L);
+        }
+    }
+
+    /** The kernel's timer at the gateway's end of the connection, in hundredths of a second. */
+    private static long ticksUntilProbe(Socket client) throws IOException {
+        String local = ":%04X".formatted(client.getPort());
+        String remote = ":%04X".formatted(client.getLocalPort());
+        while (true) {
+            for (String table : List.of("/proc/net/tcp", "/proc/net/tcp6")) {
+                Path file = Path.of(table);
+                for (String line :
+                        Files.exists(file) ? Files.readAllLines(file) : List.<String>of()) {
+                    String[] fields = line.strip().split(" +", -1);
+                    // The table shows another timer until the last bytes are acknowledged.
+                    if (fields[1].endsWith(local)
+                            && fields[2].endsWith(remote)
+                            && fields[5].startsWith("02:")) {
+                        return Long.parseLong(fields[5].substring(3), 16);
+                    }
+                }
+            }
+            assertThat(Thread.interrupted()).as("no keep-alive timer runs").isFalse();
         }
     }
 
