@@ -2,12 +2,12 @@ package dev.plinth.server.boot;
 
 import dev.plinth.server.boot.engine.TokenIssuers;
 import dev.plinth.server.config.ServerConfig;
-import dev.plinth.server.config.TlsSettings;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.auth.PasswordFile;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.StorageCheck;
+import dev.plinth.server.tls.AutoTlsCertificate;
 import dev.plinth.server.tls.ListenerSecurity;
 import dev.plinth.server.tls.PeerSecurity;
 import dev.plinth.walio.check.LinuxSystemView;
@@ -56,10 +56,13 @@ final class CheckedStart implements AutoCloseable {
         Path passwordFile = flags.auth().rootPasswordFile();
         this.rootPassword =
                 passwordFile == null ? null : PasswordFile.read("root-password-file", passwordFile);
-        if (!generatesCertificate(flags.peers().tls())) {
+        Path dataDir = flags.identity().dataDir();
+        if (!AutoTlsCertificate.wouldGenerate(
+                flags.peers().tls(), AutoTlsCertificate.peerFolder(dataDir))) {
             var _ = peerSecurity();
         }
-        if (!generatesCertificate(flags.clients().tls())) {
+        if (!AutoTlsCertificate.wouldGenerate(
+                flags.clients().tls(), AutoTlsCertificate.clientFolder(dataDir))) {
             var _ = listenerSecurity();
         }
         ClientPort.requireEnoughFiles();
@@ -87,11 +90,6 @@ final class CheckedStart implements AutoCloseable {
     static DataDir dataDir(ServerConfig config, Disk disk) {
         return new DataDir(
                 disk, config.identity().dataDir(), config.identity().walDir(), Log.silent());
-    }
-
-    private static boolean generatesCertificate(TlsSettings tls) {
-        // Invalid settings fail before anything is written.
-        return tls.isAutoTls() && !tls.hasCertificate() && tls.validYears() > 0;
     }
 
     /** The settings for the next start. */

@@ -119,6 +119,11 @@ final class PeerChecks implements AutoCloseable {
                         || isUnreachable(failure.getCause()));
     }
 
+    /** Sends requests with the member's settings, until this object is closed. */
+    PeerHttp http() {
+        return http;
+    }
+
     /** How many other voters this member needs for a quorum. */
     static int otherVotersNeeded(StoredMember stored) {
         long voters = stored.members().stream().filter(each -> !each.isLearner()).count();

@@ -44,7 +44,7 @@ final class StartChecks implements TakeOver.Checks {
         } catch (IOException e) {
             throw new StartException(String.valueOf(e.getMessage()), e);
         }
-        var _ = check(running);
+        var _ = check(running, /* isTakeOver= */ false);
     }
 
     @Override
@@ -52,10 +52,11 @@ final class StartChecks implements TakeOver.Checks {
         // These may have to generate certificates, which must not wait for the switch.
         var _ = start.peerSecurity();
         var _ = start.listenerSecurity();
-        return check(old);
+        return check(old, /* isTakeOver= */ true);
     }
 
-    private Served check(@Nullable RunningProcess running) throws StartException {
+    private Served check(@Nullable RunningProcess running, boolean isTakeOver)
+            throws StartException {
         ReadOnlyChecks checks = new ReadOnlyChecks(config, disk, log);
         checks.checkPorts(running == null ? Set.of() : running.ports());
         StoredMember stored = checks.checkFiles();
@@ -69,23 +70,28 @@ final class StartChecks implements TakeOver.Checks {
                     running.served(voterPorts(stored), PeerChecks.otherVotersNeeded(stored), clock);
         }
         if (stored != null && !stored.others().isEmpty() && start.hasPeerSecurity()) {
-            checkPeers(stored, served, /* isRunning= */ running != null);
+            try (PeerChecks peers = new PeerChecks(config, start.peerSecurity(), stored, log)) {
+                checkPeers(peers, served, /* isRunning= */ running != null);
+                // A take-over ignores the flag.
+                if (!isTakeOver) {
+                    new LeftoverForceFlag(config, disk, CheckedStart.dataDir(config, disk), log)
+                            .check(peers.http());
+                }
+            }
         }
         return served;
     }
 
-    private void checkPeers(StoredMember stored, Served served, boolean isRunning)
+    private void checkPeers(PeerChecks peers, Served served, boolean isRunning)
             throws StartException {
-        try (PeerChecks peers = new PeerChecks(config, start.peerSecurity(), stored, log)) {
-            String cutOff = peers.whyCutOff();
-            // A member that is cut off already may be the first to get the right settings.
-            if (cutOff != null && (served.hasQuorum() || !isRunning)) {
-                throw new StartException(cutOff);
-            }
-            if (isRunning && !hasComparedHashes) {
-                peers.compareHashes();
-                hasComparedHashes = true;
-            }
+        String cutOff = peers.whyCutOff();
+        // A member that is cut off already may be the first to get the right settings.
+        if (cutOff != null && (served.hasQuorum() || !isRunning)) {
+            throw new StartException(cutOff);
+        }
+        if (isRunning && !hasComparedHashes) {
+            peers.compareHashes();
+            hasComparedHashes = true;
         }
     }
 

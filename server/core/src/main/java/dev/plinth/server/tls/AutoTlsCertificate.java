@@ -25,7 +25,29 @@ import java.util.random.RandomGenerator;
  * </pre>
  */
 public final class AutoTlsCertificate {
+    private static final String CERTIFICATE = "cert.pem";
+    private static final String KEY = "key.pem";
+
     private AutoTlsCertificate() {}
+
+    /** The folder of the certificate for peers. */
+    public static Path peerFolder(Path dataDir) {
+        return dataDir.resolve("fixtures").resolve("peer");
+    }
+
+    /** The folder of the certificate for clients. */
+    public static Path clientFolder(Path dataDir) {
+        return dataDir.resolve("fixtures").resolve("client");
+    }
+
+    /** Whether {@link #addIfRequested} would write to {@code folder}. */
+    public static boolean wouldGenerate(TlsSettings settings, Path folder) {
+        return settings.isAutoTls()
+                && !settings.hasCertificate()
+                && settings.validYears() > 0
+                && !(Files.exists(folder.resolve(CERTIFICATE))
+                        && Files.exists(folder.resolve(KEY)));
+    }
 
     /**
      * Returns the settings with the certificate in {@code folder}, and first generates that
@@ -54,9 +76,9 @@ public final class AutoTlsCertificate {
         if (settings.validYears() <= 0) {
             throw new TlsException("selfSignedCertValidity is invalid,it should be greater than 0");
         }
-        Path certificate = folder.resolve("cert.pem");
-        Path key = folder.resolve("key.pem");
-        if (!Files.exists(certificate) || !Files.exists(key)) {
+        Path certificate = folder.resolve(CERTIFICATE);
+        Path key = folder.resolve(KEY);
+        if (wouldGenerate(settings, folder)) {
             try {
                 Files.createDirectories(
                         folder,

@@ -55,7 +55,7 @@ public record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls m
             TlsSettings settings =
                     AutoTlsCertificate.addIfRequested(
                             given,
-                            config.identity().dataDir().resolve("fixtures").resolve("client"),
+                            AutoTlsCertificate.clientFolder(config.identity().dataDir()),
                             hosts(clients),
                             clock.instant(),
                             random,

@@ -58,7 +58,7 @@ public record PeerSecurity(@Nullable ServerTls listening, @Nullable ClientTls di
                     listensWithTls
                             ? AutoTlsCertificate.addIfRequested(
                                     given,
-                                    config.identity().dataDir().resolve("fixtures").resolve("peer"),
+                                    AutoTlsCertificate.peerFolder(config.identity().dataDir()),
                                     hosts(urls),
                                     clock.instant(),
                                     random,

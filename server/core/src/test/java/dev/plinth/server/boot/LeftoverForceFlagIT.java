@@ -4,10 +4,12 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.server.harness.CommandRun;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.LogLevel;
 import dev.plinth.server.observability.LogSink;
+import dev.plinth.walio.peers.Launcher;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -58,6 +60,11 @@ class LeftoverForceFlagIT {
 
     @Test
     void memberDoesNotLeaveAClusterThatWorks() throws Exception {
+        CommandRun check = check(FORCE);
+        assertThat(check.exitCode()).isOne();
+        assertThat(check.stderr()).contains("still have a quorum");
+        check().succeeded();
+
         assertThatThrownBy(() -> start(0, FORCE))
                 .isInstanceOf(StartException.class)
                 .hasMessageContaining("still have a quorum");
@@ -76,12 +83,20 @@ class LeftoverForceFlagIT {
         stop(1);
         stop(2);
 
+        check(FORCE).succeeded();
         start(0, FORCE);
 
         assertThat(membersKnownToFirst()).isOne();
     }
 
-    private void start(int member, String... more) throws StartException {
+    private CommandRun check(String... more) {
+        List<String> command =
+                new ArrayList<>(List.of(Launcher.program().toString(), "server", "--check"));
+        command.addAll(flags(0, more));
+        return CommandRun.of(command.toArray(String[]::new));
+    }
+
+    private List<String> flags(int member, String... more) {
         List<String> flags = new ArrayList<>(List.of(more));
         flags.addAll(
                 List.of(
@@ -92,12 +107,16 @@ class LeftoverForceFlagIT {
                         "--listen-client-urls=" + clientUrls.get(member),
                         "--advertise-client-urls=" + clientUrls.get(member),
                         "--initial-cluster=m0=%s,m1=%s,m2=%s".formatted(peerUrls.toArray())));
+        return flags;
+    }
+
+    private void start(int member, String... more) throws StartException {
         LogSink sink =
                 new LogSink(
                         InstantSource.system(),
                         ZoneOffset.UTC,
                         new LogSink.Settings(LogLevel.ERROR, LogSink.Format.JSON, List.of()));
-        running.put(member, EmbeddedMember.start(flags, sink, () -> {}));
+        running.put(member, EmbeddedMember.start(flags(member, more), sink, () -> {}));
     }
 
     private void stop(int member) {

@@ -40,6 +40,17 @@ class CheckIT {
     }
 
     @Test
+    void checkReadsACertificateThatWasGeneratedEarlier() throws IOException {
+        try (ClusterNode node = ClusterNode.plinth("m", dir).withSecurePeers()) {
+            Path folder = Files.createDirectories(dir.resolve("m/fixtures/peer"));
+            Files.writeString(folder.resolve("cert.pem"), "broken");
+            Files.writeString(folder.resolve("key.pem"), "broken");
+
+            assertFails(check(node, "--peer-auto-tls"), "cert.pem: no certificate");
+        }
+    }
+
+    @Test
     void checkWorksBesideARunningEtcdAndOnItsFiles() throws IOException {
         try (ClusterNode node = ClusterNode.etcd("m", dir)) {
             node.start(ClusterNode.cluster(List.of(node)), "new", List.of()).process().awaitReady();
