@@ -4,15 +4,19 @@ import dev.plinth.server.boot.formation.NewCluster;
 import dev.plinth.server.boot.process.ListenAddresses;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
+import dev.plinth.server.config.TlsSettings;
 import dev.plinth.server.files.WriteAccess;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.state.storage.StoredMember;
+import dev.plinth.server.x509.RevocationList;
 import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.security.cert.Certificate;
+import java.security.cert.CertificateException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -70,6 +74,27 @@ final class ReadOnlyChecks {
         String obstacle = WriteAccess.obstacleForFile(file);
         if (obstacle != null) {
             throw new StartException(action + ": " + obstacle);
+        }
+    }
+
+    /**
+     * Checks that the revocation lists can be read. A member starts without them, as etcd does, but
+     * then rejects every connection with TLS.
+     */
+    void checkRevocationLists() throws StartException {
+        checkRevocationList("--client-crl-file", config.clients().tls());
+        checkRevocationList("--peer-crl-file", config.peers().tls());
+    }
+
+    private static void checkRevocationList(String flag, TlsSettings tls) throws StartException {
+        Path file = tls.crlFile();
+        if (file == null || !(tls.hasCertificate() || tls.isAutoTls())) {
+            return;
+        }
+        try {
+            new RevocationList(file).check(new Certificate[0]);
+        } catch (CertificateException e) {
+            throw new StartException(flag + ": " + e.getMessage(), e);
         }
     }
 

@@ -59,6 +59,7 @@ final class StartChecks implements TakeOver.Checks {
             throws StartException {
         ReadOnlyChecks checks = new ReadOnlyChecks(config, disk, log);
         checks.checkPorts(running == null ? Set.of() : running.ports());
+        checks.checkRevocationLists();
         StoredMember stored = checks.checkFiles();
         Served served;
         if (running == null) {

@@ -99,9 +99,6 @@ final class PostHandshakeCheck extends ChannelInboundHandlerAdapter {
                                                 host(ctx.channel()),
                                                 tls.engine(),
                                                 handshake.cause());
-                if (!getsJdkEngineNextTime && !isEndOfInput(handshake.cause())) {
-                    rules.counts().recordFailure(HandshakeErrors.ofHandshake(handshake.cause()));
-                }
                 reject(ctx, handshake.cause());
                 ctx.fireUserEventTriggered(event);
             }
@@ -206,6 +203,9 @@ final class PostHandshakeCheck extends ChannelInboundHandlerAdapter {
     private void reject(ChannelHandlerContext ctx, Throwable cause) {
         isRejected = true;
         dropBufferedData();
+        if (!getsJdkEngineNextTime && !isEndOfInput(cause)) {
+            rules.counts().recordFailure(HandshakeErrors.ofHandshake(cause));
+        }
         if (isEndOfInput(cause)) {
             rules.log()
                     .debug(

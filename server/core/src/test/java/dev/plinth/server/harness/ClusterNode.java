@@ -12,6 +12,7 @@ import dev.plinth.api.etcdserverpb.StatusRequest;
 import dev.plinth.api.etcdserverpb.StatusResponse;
 import dev.plinth.server.error.EtcdError;
 import io.grpc.Channel;
+import io.grpc.ChannelCredentials;
 import io.grpc.ManagedChannel;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -44,7 +45,7 @@ public final class ClusterNode implements AutoCloseable {
     private boolean isSecure;
     private final int clientPort;
     private final int peerPort = LoopbackPorts.free();
-    private final ManagedChannel channel;
+    private ManagedChannel channel;
     private @Nullable ServerProcess process;
     private String[] startedWith = {};
 
@@ -109,6 +110,12 @@ public final class ClusterNode implements AutoCloseable {
     public ClusterNode withSecurePeers() {
         isSecure = true;
         return this;
+    }
+
+    /** Makes all later calls with TLS, at a port on which the caller lets the member listen. */
+    public void callWithTls(int port, ChannelCredentials credentials) {
+        channel.shutdownNow();
+        channel = NettyChannelBuilder.forAddress(host, port, credentials).build();
     }
 
     /** The {@code --initial-cluster} value for these members. */

@@ -13,7 +13,9 @@ import dev.plinth.server.harness.SteadyWriter;
 import dev.plinth.server.testing.TestAuthority;
 import dev.plinth.walio.peers.Sizes;
 import io.grpc.StatusException;
+import io.grpc.TlsChannelCredentials;
 import java.io.IOException;
+import java.math.BigInteger;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
+import java.util.TreeMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -56,6 +59,7 @@ class WrongReloadIT {
     private final Map<Path, byte[]> goodFiles = new LinkedHashMap<>();
     private final ScheduledExecutorService renewals = Executors.newSingleThreadScheduledExecutor();
     private long lease;
+    private BigInteger clientSerial = BigInteger.ZERO;
 
     @AfterEach
     void stop() {
@@ -67,7 +71,7 @@ class WrongReloadIT {
     @Tag("gate")
     void reloadWorksOrChangesNothing() throws IOException {
         ClusterNode node = startCluster("--warm-up=false");
-        Map<String, Mistake> mistakes = mistakes();
+        Map<String, Mistake> mistakes = mistakes(node);
         List<String> names = new ArrayList<>(mistakes.keySet());
         names.removeIf(
                 name -> !name.matches(".*(" + System.getProperty("plinth.only", "") + ").*"));
@@ -97,7 +101,10 @@ class WrongReloadIT {
             try (ServerProcess next = node.startBeside("-Dplinth.take-over.hold=released")) {
                 next.awaitStartLine("take-over: released");
                 for (Path file : goodFiles.keySet()) {
-                    Files.writeString(file, "broken");
+                    // As in etcd, each connection needs the present revocation list.
+                    if (!file.toString().endsWith(".crl")) {
+                        Files.writeString(file, "broken");
+                    }
                 }
                 Files.move(dir.resolve("audit"), dir.resolve("moved"));
                 next.kill();
@@ -110,10 +117,11 @@ class WrongReloadIT {
     /** The new process warms up beside the old one, which takes up to three minutes. */
     @Test
     void takeOverWithDefaultFlagsFailsNoCall() throws IOException {
-        ClusterNode node = startCluster();
+        // The build passes options that shorten the warm-up or turn it off.
+        ClusterNode node = startCluster(List.of("env", "-u", "PLINTH_JAVA_OPTS"));
         try (SteadyWriter writer = new SteadyWriter(List.of(node));
                 ServerProcess old = node.process()) {
-            ServerProcess next = node.startBeside("-Dplinth.warmUp.millicores=2000");
+            ServerProcess next = node.startBeside("");
             node.follow(next);
             assertThat(next.logsBeforeExit(COMPLETE, Duration.ofMinutes(5))).isTrue();
             assertThat(next.log()).anyMatch(line -> line.contains("take-over: warming up"));
@@ -124,10 +132,10 @@ class WrongReloadIT {
         }
     }
 
-    private Map<String, Mistake> mistakes() {
+    private Map<String, Mistake> mistakes(ClusterNode node) throws IOException {
         Map<String, Mistake> mistakes = new LinkedHashMap<>();
-        for (String argument : WrongSettings.all(dir.resolve("absent").resolve("file"))) {
-            mistakes.put(argument, () -> new String[] {argument});
+        for (String argument : WrongSettings.all(dir.resolve("absent"))) {
+            mistakes.put(argument.replace(dir + "/", ""), () -> new String[] {argument});
         }
         goodFiles.forEach((file, content) -> {
             String name = dir.relativize(file).toString();
@@ -140,7 +148,51 @@ class WrongReloadIT {
         mistakes.put(
                 "the CA of peers is another one",
                 () -> new String[] {"--peer-trusted-ca-file=" + other.certificate()});
+        mistakes.put(
+                "the CA of clients is another one",
+                () -> new String[] {"--trusted-ca-file=" + other.certificate()});
+        flagsWithWrongNewFiles(node)
+                .forEach((name, flag) -> mistakes.put(name, () -> new String[] {flag}));
+        Path revoked = dir.resolve("client-revoked.crl");
+        other.revoke(revoked, clientSerial);
+        mistakes.put(
+                "the only client is revoked", () -> new String[] {"--client-crl-file=" + revoked});
         return mistakes;
+    }
+
+    /**
+     * The files that the running member lacks, because they would change what its clients must do.
+     */
+    private Map<String, String> flagsWithWrongNewFiles(ClusterNode node) throws IOException {
+        Path empty = Files.writeString(dir.resolve("empty"), "");
+        Path broken = Files.writeString(dir.resolve("broken"), "{[");
+        Path cutShort =
+                Files.writeString(
+                        dir.resolve("cut-short.yaml"),
+                        """
+                        name: m1
+                        data-dir: %s
+                        listen-client-urls: http://%s
+                        advertise-client-urls: http://%2$s
+                        listen-peer-urls: %s
+                        """
+                                .formatted(dir.resolve("m1"), node.endpoint(), node.peerUrl()));
+        Path credentials =
+                Files.writeString(
+                        dir.resolve("credentials"),
+                        "[default]\naws_access_key_id = a\naws_secret_access_key = b\n");
+        String s3 =
+                "--backup-url=s3://bucket/main?endpoint=https://127.0.0.1:%d&credentials-file="
+                        .formatted(LoopbackPorts.free());
+        return new TreeMap<>(
+                Map.of(
+                        "the configuration file is broken", "--config-file=" + broken,
+                        "the configuration file is cut short", "--config-file=" + cutShort,
+                        "the root password is empty", "--root-password-file=" + empty,
+                        "the public key of tokens is broken",
+                                "--auth-token=jwt,sign-method=RS256,pub-key=" + broken,
+                        "the credentials of S3 are broken", s3 + broken,
+                        "the CA of S3 is broken", s3 + credentials + "&ca-file=" + broken));
     }
 
     private static String[] replace(Path file, byte @Nullable [] content) throws IOException {
@@ -152,11 +204,15 @@ class WrongReloadIT {
         return new String[0];
     }
 
-    /** Starts three members, and returns the first, which has every file that a member can read. */
     private ClusterNode startCluster(String... more) throws IOException {
+        return startCluster(List.of(), more);
+    }
+
+    /** Starts three members, and returns the first. Peers and the test's clients use TLS. */
+    private ClusterNode startCluster(List<String> runner, String... more) throws IOException {
         TestAuthority authority = new TestAuthority(dir, "ca");
         for (String name : List.of("m1", "m2", "m3")) {
-            members.add(ClusterNode.plinth(name, dir).withSecurePeers());
+            members.add(ClusterNode.plinthBy(runner, name, dir).withSecurePeers());
         }
         ClusterNode node = members.getFirst();
         for (ClusterNode member : members) {
@@ -185,26 +241,42 @@ class WrongReloadIT {
             ClusterNode node, TestAuthority authority, TestAuthority.Identity peer)
             throws IOException {
         TestAuthority.Identity server = authority.issue("server", "server", "127.0.0.1");
+        TestAuthority.Identity dialing = authority.issue("dialing", "member", "127.0.0.1");
         Path revoked = dir.resolve("own.crl");
         authority.revoke(revoked);
+        Path revokedPeers = Files.copy(revoked, dir.resolve("peer.crl"));
         Path ca = Files.copy(authority.certificate(), dir.resolve("own-ca.crt"));
         Path backupKey = Files.writeString(dir.resolve("backup.key"), "ab".repeat(32));
         Path tokenKey = Files.writeString(dir.resolve("token.key"), "cd".repeat(32));
-        for (Path file :
-                List.of(peer.certificate(), peer.key(), server.certificate(), server.key())) {
+        Path peerCa = Files.copy(ca, dir.resolve("peer-ca.crt"));
+        List<Path> files =
+                new ArrayList<>(List.of(revoked, revokedPeers, ca, peerCa, backupKey, tokenKey));
+        for (TestAuthority.Identity identity : List.of(peer, dialing, server)) {
+            files.addAll(List.of(identity.certificate(), identity.key()));
+        }
+        for (Path file : files) {
             goodFiles.put(file, Files.readAllBytes(file));
         }
-        for (Path file : List.of(revoked, ca, backupKey, tokenKey)) {
-            goodFiles.put(file, Files.readAllBytes(file));
-        }
+        int securePort = LoopbackPorts.free();
+        TestAuthority.Identity client = authority.issue("client", "client");
+        clientSerial = client.serial();
+        node.callWithTls(
+                securePort,
+                TlsChannelCredentials.newBuilder()
+                        .trustManager(ca.toFile())
+                        .keyManager(client.certificate().toFile(), client.key().toFile())
+                        .build());
         return List.of(
                 "--listen-client-urls=http://%s,https://127.0.0.1:%d"
-                        .formatted(node.endpoint(), LoopbackPorts.free()),
+                        .formatted(node.endpoint(), securePort),
                 "--cert-file=" + server.certificate(),
                 "--key-file=" + server.key(),
                 "--trusted-ca-file=" + ca,
                 "--client-crl-file=" + revoked,
-                "--peer-trusted-ca-file=" + ca,
+                "--peer-trusted-ca-file=" + peerCa,
+                "--peer-crl-file=" + revokedPeers,
+                "--peer-client-cert-file=" + dialing.certificate(),
+                "--peer-client-key-file=" + dialing.key(),
                 "--auth-token=jwt,sign-method=HS256,priv-key=" + tokenKey,
                 "--audit-log=" + Files.createDirectory(dir.resolve("audit")).resolve("log"),
                 "--backup-url=file://" + dir.resolve("backup"),

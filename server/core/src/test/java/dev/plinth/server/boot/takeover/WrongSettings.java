@@ -11,28 +11,31 @@ import java.util.Set;
 /** Makes a wrong value for each flag, in a form that the flag's syntax accepts. */
 final class WrongSettings {
     /** These do not replace the member's process. */
-    private static final Set<String> OTHER_COMMANDS =
-            Set.of("version", "check", "take-over", "data-dir");
+    private static final Set<String> OTHER_COMMANDS = Set.of("version", "check", "take-over");
 
-    /** The purpose of these is to refuse calls, so the test's client could not tell a failure. */
+    /** With the value 1, these rightly refuse the calls of the test's client. */
     private static final Set<String> LIMITS_OF_CLIENTS =
             Set.of("max-request-bytes", "quota-backend-bytes", "memory-budget-bytes");
 
     private WrongSettings() {}
 
     /**
-     * Returns one or two arguments for each flag.
+     * Returns one or two arguments for each flag that has an effect of its own.
      *
-     * @param absent a path whose folder does not exist
+     * @param absent a folder that does not exist
      */
     static List<String> all(Path absent) {
         List<String> arguments = new ArrayList<>();
         for (GoFlag flag : FlagTable.standard().all()) {
-            if (flag.status() instanceof GoFlag.Status.Active
-                    && !OTHER_COMMANDS.contains(flag.name())
-                    && !LIMITS_OF_CLIENTS.contains(flag.name())) {
-                values(flag, absent)
-                        .forEach(value -> arguments.add("--" + flag.name() + "=" + value));
+            if (!(flag.status() instanceof GoFlag.Status.Active)
+                    || OTHER_COMMANDS.contains(flag.name())) {
+                continue;
+            }
+            // A flag that creates its path must not make that of another flag valid.
+            for (String value : values(flag, absent.resolve(flag.name()).resolve("file"))) {
+                if (!value.equals("1") || !LIMITS_OF_CLIENTS.contains(flag.name())) {
+                    arguments.add("--" + flag.name() + "=" + value);
+                }
             }
         }
         return arguments;
