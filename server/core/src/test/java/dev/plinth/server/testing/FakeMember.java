@@ -19,6 +19,7 @@ public final class FakeMember implements LocalMember {
 
     public final List<Proposal> proposals = new ArrayList<>();
     public volatile long leader = 1;
+    public volatile long appliedIndex = 4;
     public volatile boolean isElecting;
     public volatile boolean learner;
     public volatile boolean cold;
@@ -111,7 +112,7 @@ public final class FakeMember implements LocalMember {
 
     @Override
     public long appliedIndex() {
-        return 4;
+        return appliedIndex;
     }
 
     @Override

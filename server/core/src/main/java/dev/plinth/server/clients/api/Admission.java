@@ -3,6 +3,7 @@ package dev.plinth.server.clients.api;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.context.ServiceContext;
+import dev.plinth.server.clients.fair.LoadShedder;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.auth.AuthStore;
@@ -87,6 +88,7 @@ final class Admission {
     private final int txnItemsMax;
     private final AdmissionChecks checks;
     private final AdmissionWaits waits;
+    private final LoadShedder shedder;
     private final Proposer proposer;
     private final KvService kvService;
 
@@ -104,6 +106,13 @@ final class Admission {
         this.txnItemsMax = context.memory().txnItemsMax();
         this.checks = new AdmissionChecks(context, guard, space, kvService.txnExecutor());
         this.waits = new AdmissionWaits(context, callers, this);
+        this.shedder =
+                new LoadShedder(
+                        context.measurements().clock(),
+                        member::appliedIndex,
+                        context.limits().requestTimeoutNanos(),
+                        context.measurements().metrics(),
+                        context.measurements().log());
         this.proposer = proposer;
         this.kvService = kvService;
     }
@@ -122,6 +131,10 @@ final class Admission {
 
     Proposer proposer() {
         return proposer;
+    }
+
+    LoadShedder shedder() {
+        return shedder;
     }
 
     AdmissionWaits waits() {

@@ -202,6 +202,9 @@ final class AdmissionWaits {
 
     /** Asks the scheduler for a turn, on the resource and with the cost that suit the call. */
     boolean takeTurnOrWait(KvCall call) {
+        if (!call.isRead()) {
+            call.beginWaiting();
+        }
         Flow flow = call.flow;
         if (flow == null) {
             return true;
@@ -263,8 +266,14 @@ final class AdmissionWaits {
         }
         // Asking isClientBehind first avoids allocating the retry task in the usual case.
         Permit permit = call.permit();
-        return !call.isCancelled()
-                && (!permit.isClientBehind() || permit.checkClientKeepsUpOrWait(retryOf(call)));
+        if (call.isCancelled()) {
+            return false;
+        }
+        if (!permit.isClientBehind()) {
+            return true;
+        }
+        call.withdraw();
+        return permit.checkClientKeepsUpOrWait(retryOf(call));
     }
 
     private Runnable retryOf(KvCall call) {

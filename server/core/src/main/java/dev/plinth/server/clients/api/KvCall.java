@@ -7,6 +7,8 @@ import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.server.clients.activity.LazilyDecodedRequest;
+import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.clients.call.ExemptRequests;
 import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.encoding.FastPathWrite;
 import dev.plinth.server.clients.encoding.PlainEncoding;
@@ -14,6 +16,8 @@ import dev.plinth.server.clients.encoding.QuotaNormalizer;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.clients.encoding.RequestItems;
 import dev.plinth.server.clients.encoding.TxnSizePrecheck;
+import dev.plinth.server.clients.fair.LoadShedder;
+import dev.plinth.server.clients.fair.RateLimitMatcher;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
 import dev.plinth.server.fair.Flow;
@@ -26,6 +30,7 @@ import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Status;
+import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,6 +64,9 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
 
     private static final byte[] NO_REQUEST = new byte[0];
 
+    private static final AtomicIntegerFieldUpdater<KvCall> WAITING =
+            AtomicIntegerFieldUpdater.newUpdater(KvCall.class, "waiting");
+
     private final Admission admission;
     private final Kind kind;
 
@@ -77,6 +85,12 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
     private boolean isRead;
     private long requestId;
     private int entryLength;
+
+    /** Whether this is a transaction that is refused unless its request turns out to be exempt. */
+    private boolean isShed;
+
+    /** 1 while the {@link LoadShedder} counts this write. The call may end on another thread. */
+    private volatile int waiting;
 
     // What admission has found out so far.
     int nextStep;
@@ -112,10 +126,31 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
      */
     @Nullable Flow flow;
 
-    KvCall(Call call, Shared shared, Admission admission, Kind kind) {
+    private KvCall(Call call, Shared shared, Admission admission, Kind kind) {
         super(call, shared, /* executor= */ null);
         this.admission = admission;
         this.kind = kind;
+    }
+
+    /**
+     * Starts a call, and returns its listener. In an overload, a put or a deletion is refused here,
+     * where that costs least. A transaction may be a read or prepare a compaction, so its refusal
+     * waits for its request.
+     */
+    static Call.Listener start(Call call, Shared shared, Admission admission, Kind kind) {
+        LoadShedder shedder = admission.shedder();
+        boolean isShed =
+                shedder.isArmed()
+                        && kind != Kind.RANGE
+                        && !shedder.admits(call.nanosLeft(), Client.of(call).waitingWrites().get());
+        if (isShed && kind != Kind.TXN) {
+            shedder.recordRefusal();
+            call.close(EtcdError.TOO_MANY_REQUESTS.status());
+            return Call.Listener.NONE;
+        }
+        KvCall started = new KvCall(call, shared, admission, kind);
+        started.isShed = isShed;
+        return started.reader();
     }
 
     /**
@@ -185,6 +220,10 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
         if (!isFastPath()) {
             decode();
         }
+        if (isShed && !isRead && !preparesCompaction()) {
+            admission.shedder().recordRefusal();
+            throw RefusedException.of(EtcdError.TOO_MANY_REQUESTS);
+        }
         if (isRead) {
             // A long transaction may take a turn as a write before its body has arrived. This one
             // has turned out to be a read, so give that turn back.
@@ -196,9 +235,65 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
         admission.proceed(this);
     }
 
+    private boolean preparesCompaction() {
+        return length <= ExemptRequests.BYTES_MAX && RateLimitMatcher.isExempt(message());
+    }
+
     @Override
     public boolean takeEarlyTurnOrWait(int bytes) {
-        return kind == Kind.RANGE || admission.waits().takeEarlyTurnOrWait(this, bytes);
+        if (kind == Kind.RANGE || isShed || admission.waits().takeEarlyTurnOrWait(this, bytes)) {
+            return true;
+        }
+        beginWaiting();
+        return false;
+    }
+
+    @Override
+    public void onWaitOver() {
+        super.onWaitOver();
+        if (nextStep == 0) {
+            // After its early turn, the call waits for its client to send the request.
+            withdraw();
+        }
+    }
+
+    /** Lets the {@link LoadShedder} count this write, unless it does so already. */
+    void beginWaiting() {
+        if (WAITING.compareAndSet(this, 0, 1)) {
+            admission.shedder().enter();
+            Client.of(call()).waitingWrites().incrementAndGet();
+            if (permit().isClosed()) {
+                withdraw();
+            }
+        }
+    }
+
+    private boolean tryEndWaiting() {
+        if (waiting == 0 || !WAITING.compareAndSet(this, 1, 0)) {
+            return false;
+        }
+        Client.of(call()).waitingWrites().decrementAndGet();
+        return true;
+    }
+
+    /** Stops counting this write, because what it waits for says nothing about the member. */
+    void withdraw() {
+        if (tryEndWaiting()) {
+            admission.shedder().withdraw();
+        }
+    }
+
+    private void endWaitingUnserved() {
+        if (tryEndWaiting()) {
+            admission.shedder().withdraw();
+            admission.shedder().recordUnserved(ageNanos());
+        }
+    }
+
+    @Override
+    public void closed() {
+        endWaitingUnserved();
+        super.closed();
     }
 
     @Override
@@ -377,6 +472,9 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
 
     @Override
     public void applied(ApplyResult result) {
+        if (tryEndWaiting()) {
+            admission.shedder().leaveServed();
+        }
         permit().endProposal();
         admission.proposer().release(array, /* failure= */ null);
         Proposer.respond(this, result);
@@ -392,6 +490,7 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
      */
     @Override
     public void failed(RefusedException reason) {
+        endWaitingUnserved();
         permit().endProposal();
         admission.proposer().release(array, reason);
         refuse(reason);

@@ -329,7 +329,7 @@ public final class Services {
     }
 
     private void bindKv(MethodDescriptor<?, ?> method, KvCall.Kind kind) {
-        add(method, call -> new KvCall(call, shared, admission, kind).reader());
+        add(method, call -> KvCall.start(call, shared, admission, kind));
     }
 
     private <Q extends Message> void bindUnary(

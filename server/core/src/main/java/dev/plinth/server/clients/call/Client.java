@@ -3,6 +3,7 @@ package dev.plinth.server.clients.call;
 import dev.plinth.server.clients.activity.Origin;
 import dev.plinth.server.rpc.Call;
 import java.net.SocketAddress;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param flowCache remembers the connection's <em>flow</em>: the group of calls with which it
  *     shares a queue in the fair scheduler
  * @param abandonedBytes the memory of its cancelled calls that still wait for a thread
+ * @param waitingWrites how many of its writes wait for the member
  */
 public record Client(
         Origin origin,
@@ -26,7 +28,8 @@ public record Client(
         @Nullable String certificateUser,
         @Nullable UnreadResponses unread,
         FlowCache flowCache,
-        AtomicLong abandonedBytes) {
+        AtomicLong abandonedBytes,
+        AtomicInteger waitingWrites) {
     /**
      * Creates the client of a gRPC connection.
      *
@@ -41,7 +44,8 @@ public record Client(
                 isCommonNameUser ? commonName : null,
                 new UnreadResponses(),
                 new FlowCache(),
-                new AtomicLong());
+                new AtomicLong(),
+                new AtomicInteger());
     }
 
     /** A client for which the JSON gateway or another service makes a call. */
@@ -52,7 +56,8 @@ public record Client(
                 certificateUser,
                 /* unread= */ null,
                 new FlowCache(),
-                new AtomicLong());
+                new AtomicLong(),
+                new AtomicInteger());
     }
 
     public static Client of(Call call) {

@@ -147,8 +147,13 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
      * limit.
      */
     @Override
-    public final void onWaitOver() {
-        waitedNanos = shared.slowCalls().nowNanos() - startNanos;
+    public void onWaitOver() {
+        waitedNanos = ageNanos();
+    }
+
+    /** The time since the call's headers were read. */
+    protected final long ageNanos() {
+        return shared.slowCalls().nowNanos() - startNanos;
     }
 
     @Override
@@ -201,7 +206,7 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
     }
 
     @Override
-    public final void closed() {
+    public void closed() {
         if (permit.isSuspended() && isCancelled()) {
             // The call was cancelled while it waited, so no code will resume it. Failing it here
             // lets the observers see it.

@@ -92,6 +92,9 @@ public final class ServiceSurroundings implements AutoCloseable {
     /** The clock for measurements. */
     LongSupplier clock = System::nanoTime;
 
+    /** The clock for the age of calls. */
+    LongSupplier callClock = System::nanoTime;
+
     final Path file;
     final StoreQuotas quotas = new StoreQuotas();
     final Backend backend;
@@ -168,7 +171,7 @@ public final class ServiceSurroundings implements AutoCloseable {
                                         Long.MAX_VALUE,
                                         QuietLog.create()),
                                 new SlowCalls(
-                                        new SystemClock(),
+                                        TestClock.ofNanos(() -> callClock.getAsLong()),
                                         Long.MAX_VALUE,
                                         new Metrics(),
                                         QuietLog.create()),

@@ -9,6 +9,7 @@ import io.grpc.Status;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
@@ -127,7 +128,8 @@ final class UnreadResponsesTest {
                                 null,
                                 responses,
                                 new FlowCache(),
-                                new AtomicLong()));
+                                new AtomicLong(),
+                                new AtomicInteger()));
         final UnaryCall unary = call.unary();
 
         boolean isPutOff() {

@@ -29,6 +29,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.random.RandomGenerator;
 
@@ -113,7 +114,8 @@ final class ClientPort {
                         null,
                         new UnreadResponses(memory.limitBytes() / UNREAD_BUDGET_PARTS),
                         new FlowCache(),
-                        new AtomicLong());
+                        new AtomicLong(),
+                        new AtomicInteger());
         clients.add(client);
         return new Connection(this, client, new AtomicLong());
     }
