@@ -2,7 +2,8 @@
 //
 // It prints "started" when its connections are open. At the end it prints a line with the number of calls, the
 // seconds that they took, and their p50 and p99 in milliseconds, and a line with their p99.9. The first failed call ends
-// it with exit code 1. With -steady it goes on, and a third line has the longest call and the number of failed ones.
+// it with exit code 1. With -steady or -deadline it goes on, and a third line has the longest call and the number of
+// failed ones.
 package main
 
 import (
@@ -22,6 +23,7 @@ import (
 	"time"
 
 	etcd "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
 	"google.golang.org/grpc"
 )
 
@@ -47,6 +49,7 @@ var (
 	seconds   = flag.Int("seconds", 2, "how long to call, except for fill")
 	size      = flag.Int("size", 4096, "bytes of a value")
 	steady    = flag.Bool("steady", false, "with -rate: call until the input ends, count failures, and time calls from when they were due")
+	deadline  = flag.Duration("deadline", 0, "count failures, and let a call fail this long after it was due; 0 for no deadline")
 )
 
 // What the clients of a run share.
@@ -135,6 +138,10 @@ func connect() *etcd.Client {
 		DialTimeout: time.Minute,
 		DialOptions: []grpc.DialOption{grpc.WithBlock()},
 	}
+	if *deadline > 0 {
+		// A line for each failed call would take more CPU time than the calls.
+		config.Logger = zap.NewNop()
+	}
 	if *certFile != "" {
 		config.TLS = selfSigned()
 	}
@@ -166,6 +173,19 @@ func repeat(ctx context.Context, each call) {
 	}
 }
 
+func countsFailures() bool {
+	return *steady || *deadline > 0
+}
+
+func callByDeadline(ctx context.Context, each call, number int, due time.Time) error {
+	if *deadline == 0 {
+		return each(ctx, number)
+	}
+	limited, cancel := context.WithDeadline(ctx, due.Add(*deadline))
+	defer cancel()
+	return each(limited, number)
+}
+
 // Makes calls until the work is done, and returns how long each one took.
 func run(ctx context.Context, each call, p *progress) (times []time.Duration) {
 	for {
@@ -180,12 +200,12 @@ func run(ctx context.Context, each call, p *progress) (times []time.Duration) {
 		// Go's timers are late by up to a millisecond, which is not the server's time.
 		time.Sleep(time.Until(due))
 		sent := time.Now()
-		if *steady {
+		if countsFailures() {
 			// A call that finds all clients busy has waited for the server too.
 			sent = due
 		}
-		if err := each(ctx, number); err != nil {
-			if !*steady {
+		if err := callByDeadline(ctx, each, number, due); err != nil {
+			if !countsFailures() {
 				log.Fatalf("a call failed: %v", err)
 			}
 			p.failed.Add(1)
@@ -244,7 +264,7 @@ func main() {
 	slices.Sort(all)
 	millisAt := func(permille int) float64 { return all[len(all)*permille/1000].Seconds() * 1000 }
 	fmt.Printf("%d %.6f %.4f %.4f\n%.4f\n", len(all), elapsed.Seconds(), millisAt(500), millisAt(990), millisAt(999))
-	if *steady {
+	if countsFailures() {
 		fmt.Printf("%.4f %d\n", slices.Max(all).Seconds()*1000, p.failed.Load())
 	}
 }

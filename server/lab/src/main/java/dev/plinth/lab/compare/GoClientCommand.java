@@ -55,6 +55,9 @@ final class GoClientCommand extends PeerMeasurement {
     /** Whether each round measures a restart itself, instead of the {@link #cases}. */
     private final boolean measuresRestart;
 
+    /** Whether each round measures an {@link Overload}, instead of the {@link #cases}. */
+    private final boolean measuresOverload;
+
     /** Whether each round of the {@link #cases} begins with a restart, and has no warm-up. */
     private final boolean restartsBeforeRound;
 
@@ -90,6 +93,45 @@ final class GoClientCommand extends PeerMeasurement {
                         new Figure<>("then idle: CPU, % of a core", Restart::idlePercent));
     }
 
+    /**
+     * One round of {@code --overload}: what a cluster serves in time when it is offered
+     * twice its capacity, and how fast it responds just afterwards.
+     */
+    private record Overload(double capacityPerSecond, double servedPerSecond, GoLoad.Round afterwards) {
+        static final List<Figure<Overload>> FIGURES =
+                List.of(
+                        new Figure<>(
+                                "capacity, puts per second",
+                                Overload::capacityPerSecond,
+                                /* isHigherBetter= */ true),
+                        new Figure<>(
+                                "served in time, % of it",
+                                r -> 100 * r.servedPerSecond / r.capacityPerSecond,
+                                /* isHigherBetter= */ true),
+                        new Figure<>("then 30 updates/s: p50, ms", r -> r.afterwards.p50Millis()));
+
+        /** Enough clients to fill the batches. */
+        private static final String FULL_LOAD = "-work put -clients 384";
+
+        /** Longer than a member's own timeout. */
+        private static final int PATIENT_SECONDS = 10;
+
+        private static final int SECONDS_AFTERWARDS_MAX = 5;
+
+        static Overload measure(GoLoad load, PeerCluster peer, int seconds)
+                throws IOException, InterruptedException {
+            double capacity =
+                    load.servedPerSecond(peer, FULL_LOAD, PATIENT_SECONDS, Math.ceilDiv(seconds, 2));
+            // A call takes at most a second, so this many clients keep up the rate.
+            long rate = Math.max(1, Math.round(2 * capacity));
+            String flood = "-work put -clients " + rate + " -rate " + rate;
+            double served = load.servedPerSecond(peer, flood, /* deadlineSeconds= */ 1, seconds);
+            int secondsAfterwards = Math.min(seconds, SECONDS_AFTERWARDS_MAX);
+            return new Overload(
+                    capacity, served, load.measure(peer, GoLoad.Case.QUIET, secondsAfterwards));
+        }
+    }
+
     private GoClientCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         conditions = Conditions.of(flags);
@@ -107,6 +149,10 @@ final class GoClientCommand extends PeerMeasurement {
         restartsBeforeRound = flags.isOn("after-restart");
         if (measuresRestart && restartsBeforeRound) {
             throw new CommandFailure("--restarted and --after-restart exclude each other");
+        }
+        measuresOverload = flags.isOn("overload");
+        if (measuresOverload && (measuresRestart || restartsBeforeRound)) {
+            throw new CommandFailure("--overload excludes --restarted and --after-restart");
         }
         doctor = flags.isGiven("slow-calls") ? new CtlProgram(flags.text("slow-calls")) : null;
         ratioFiles = new RatioFiles(flags);
@@ -153,6 +199,10 @@ final class GoClientCommand extends PeerMeasurement {
                                 Flag.bool(
                                         "after-restart",
                                         "Restart the cluster before each round of --case, and do not warm it up"),
+                                Flag.bool(
+                                        "overload",
+                                        "Instead of --case, measure the capacity for puts, and then offer twice as"
+                                                + " many with deadlines of 1 s. Use it with --cpu-limit"),
                                 Flag.text(
                                         "slow-calls",
                                         "",
@@ -233,6 +283,14 @@ final class GoClientCommand extends PeerMeasurement {
                             Restart.FIGURES,
                             /* warmUpLoad= */ null,
                             this::measureRestart));
+        }
+        if (measuresOverload) {
+            return List.of(
+                    new Measurement<>(
+                            withValueSize("twice the capacity"),
+                            Overload.FIGURES,
+                            /* warmUpLoad= */ null,
+                            peer -> Overload.measure(goLoad, peer, seconds)));
         }
         return cases.stream().<Measurement<?>>map(this::measurement).toList();
     }

@@ -108,6 +108,25 @@ public record GoLoad(Path program, int valueBytes, boolean isNice) {
         return run(cluster, flags + " -seconds " + seconds);
     }
 
+    /** Runs go-load with a deadline for each call, and returns the calls per second that met it. */
+    double servedPerSecond(PeerCluster cluster, String flags, int deadlineSeconds, int seconds)
+            throws IOException, InterruptedException {
+        Process process =
+                start(cluster, flags + " -deadline " + deadlineSeconds + "s -seconds " + seconds);
+        try (BufferedReader output = process.inputReader(StandardCharsets.UTF_8)) {
+            List<String> lines = output.lines().toList();
+            if (process.waitFor() != 0 || lines.size() != 4) {
+                throw new IOException(
+                        "%s %s failed against %s".formatted(program, flags, cluster.name()));
+            }
+            long calls = Long.parseLong(lines.get(1).split(" ", -1)[0]);
+            long failed = Long.parseLong(lines.get(3).split(" ", -1)[1]);
+            return (double) (calls - failed) / seconds;
+        } finally {
+            process.destroyForcibly();
+        }
+    }
+
     /** Starts go-load with flags that are separated by spaces. The caller must end the process. */
     public Process start(PeerCluster cluster, String flags) throws IOException {
         return new ProcessBuilder(command(cluster, flags)).redirectError(Redirect.INHERIT).start();

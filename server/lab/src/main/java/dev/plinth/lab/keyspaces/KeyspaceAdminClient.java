@@ -2,6 +2,8 @@ package dev.plinth.lab.keyspaces;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.StringValue;
+import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
+import dev.plinth.api.etcdserverpb.StatusRequest;
 import dev.plinth.keyspaces.admin.ChangeRequest;
 import dev.plinth.keyspaces.admin.ChunkJson;
 import dev.plinth.keyspaces.admin.KeyspaceCalls;
@@ -124,6 +126,17 @@ final class KeyspaceAdminClient implements AutoCloseable {
         return call(KeyspaceCalls.REPORT, request, MemberReport.class).replicas().stream()
                 .filter(replica -> replica.role() == ReplicaReport.Role.LEADER)
                 .count();
+    }
+
+    long mainTerm() throws IOException {
+        try {
+            return MaintenanceGrpc.newBlockingStub(channel)
+                    .withDeadlineAfter(TIMEOUT_MINUTES, TimeUnit.MINUTES)
+                    .status(StatusRequest.getDefaultInstance())
+                    .getRaftTerm();
+        } catch (StatusRuntimeException e) {
+            throw new IOException("the status of " + endpoint + ": " + e.getMessage(), e);
+        }
     }
 
     private void change(

@@ -32,6 +32,7 @@ import java.util.Locale;
  */
 public final class KeyspacesCommand extends PeerMeasurement {
     private static final int MEMBERS = 3;
+    private static final int BURSTS = 3;
     private static final int VALUE_BYTES = 1000;
     private static final int UPDATES_PER_SECOND = 3;
     private static final double NANOS_PER_SECOND = 1e9;
@@ -44,6 +45,7 @@ public final class KeyspacesCommand extends PeerMeasurement {
         CONNECTIONS,
         NEIGHBOUR,
         SNAPSHOT,
+        BURST,
         KILL,
         WAITING,
         RESTART
@@ -63,8 +65,8 @@ public final class KeyspacesCommand extends PeerMeasurement {
     private final int referenceClusterCount;
 
     /**
-     * The least number of keyspaces for the cases {@code kill}, {@code waiting} and {@code
-     * restart}.
+     * The least number of keyspaces for the cases {@code burst}, {@code kill}, {@code waiting} and
+     * {@code restart}.
      */
     private final int recoveryKeyspaces;
 
@@ -121,6 +123,7 @@ public final class KeyspacesCommand extends PeerMeasurement {
                           connections  how many keyspaces one member serves with a watch on each of many connections
                           neighbour    the p99 in one keyspace while another is restored, compacted or flooded
                           snapshot     the rate of "ctl keyspace snapshot", beside that of "ctl snapshot save"
+                          burst        a put to each idle keyspace at every member at once, and the main store's elections meanwhile
                           kill         from kill -9 of the member that leads the most keyspaces until each has acknowledged a put
                           waiting      after a restart of all members, from when one is ready until its few clients have put
                           restart      from the start of all members until each keyspace has acknowledged a put
@@ -130,7 +133,7 @@ public final class KeyspacesCommand extends PeerMeasurement {
         command.flags(
                 Flag.texts(
                         "case",
-                        "create,idle,load,connections,neighbour,snapshot,kill,waiting,restart",
+                        "create,idle,load,connections,neighbour,snapshot,burst,kill,waiting,restart",
                         "Cases to measure"),
                 Flag.count(
                         "keyspaces",
@@ -138,7 +141,9 @@ public final class KeyspacesCommand extends PeerMeasurement {
                         "Keyspaces for create, idle, load, connections and neighbour"),
                 Flag.count("clusters", 20, "Clusters of the first peer for idle and load"),
                 Flag.count(
-                        "many", 500, "Keyspaces for kill, waiting and restart, if there are fewer"),
+                        "many",
+                        500,
+                        "Keyspaces for burst, kill, waiting and restart, if there are fewer"),
                 Flag.count("kills", 5, "How often kill is measured"),
                 Flag.count("connections", 100, "Connections to each keyspace for connections"),
                 Flag.count("snapshot-mb", 200, "Megabytes in each store for snapshot"),
@@ -175,7 +180,7 @@ public final class KeyspacesCommand extends PeerMeasurement {
                 print(snapshots.measure(running, cluster).text());
                 cluster.deleteLast();
             }
-            if (isAnyChosen(Case.WAITING, Case.RESTART, Case.KILL)) {
+            if (isAnyChosen(Case.BURST, Case.WAITING, Case.RESTART, Case.KILL)) {
                 var _ = growTo(cluster, recoveryKeyspaces);
                 measureRecovery(cluster);
             }
@@ -369,8 +374,27 @@ public final class KeyspacesCommand extends PeerMeasurement {
                         .text());
     }
 
+    private KeyspacesReport measureBursts(SharedCluster cluster, String sizeText)
+            throws IOException, InterruptedException {
+        long termBefore = cluster.mainTerm();
+        double slowestSeconds = 0;
+        for (int i = 1; i <= BURSTS; i++) {
+            progress("burst " + i + " of " + BURSTS);
+            slowestSeconds = Math.max(slowestSeconds, cluster.burst().toNanos() / NANOS_PER_SECOND);
+        }
+        return new KeyspacesReport("bursts to " + sizeText, serverName, /* reference= */ "")
+                .figure("until all puts are acknowledged, slowest burst, s", slowestSeconds)
+                .atMost(
+                        "elections in the main store",
+                        (double) (cluster.mainTerm() - termBefore),
+                        /* limit= */ 0);
+    }
+
     private void measureRecovery(SharedCluster cluster) throws IOException, InterruptedException {
         String sizeText = cluster.keyspaceCount() + " keyspaces";
+        if (isAnyChosen(Case.BURST)) {
+            print(measureBursts(cluster, sizeText).text());
+        }
         if (isAnyChosen(Case.KILL)) {
             try (FirstWrites writes = new FirstWrites()) {
                 print(measureKills(cluster, writes, sizeText).text());

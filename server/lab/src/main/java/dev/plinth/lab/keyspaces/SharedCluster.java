@@ -129,6 +129,29 @@ final class SharedCluster implements AutoCloseable {
                 List.of(endpoint(keyspace, /* member= */ keyspace + 1)), begin, TIMEOUT);
     }
 
+    /** The raft term of the main store, which grows with each election. */
+    long mainTerm() throws IOException {
+        return operators.getFirst().mainTerm();
+    }
+
+    /**
+     * Lets the keyspaces become idle, and then sends a put to each replica at once. Returns the
+     * time until all are acknowledged.
+     */
+    Duration burst() throws IOException, InterruptedException {
+        List<String> all = new ArrayList<>();
+        for (int member = 0; member < members.size(); member++) {
+            all.addAll(endpointsAt(member));
+        }
+        try (FirstWrites writes = new FirstWrites()) {
+            writes.connect(all, TIMEOUT);
+            Thread.sleep(QUIESCENCE_TIME);
+            long begin = System.nanoTime();
+            var _ = writes.putAndAwaitAll(all, begin, TIMEOUT);
+            return Duration.ofNanos(System.nanoTime() - begin);
+        }
+    }
+
     /** Deletes the newest keyspace. */
     void deleteLast() throws IOException {
         operator(keyspaceCount() - 1).delete(name(keyspaceCount() - 1));
