@@ -7,6 +7,7 @@ import dev.plinth.server.config.FlagParser;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.TlsSettings;
 import dev.plinth.server.handshake.TlsEngine;
+import dev.plinth.server.http2.ConnectionMemory;
 import dev.plinth.server.sockets.ChunkWriter;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.server.testing.TestAuthority;
@@ -40,6 +41,7 @@ class SlowReceiverTest {
 
     private final Socket listener = new Socket();
     private final Socket dialer = new Socket();
+    private final ConnectionMemory memory = new ConnectionMemory(64 << 20, _ -> {});
     private final Random random = new Random(1);
     private final ByteArrayOutputStream expected = new ByteArrayOutputStream();
 
@@ -84,6 +86,7 @@ class SlowReceiverTest {
                         .peers()
                         .tls();
         InstantSource clock = InstantSource.system();
+        memory.addAccepted(listener, "strangers");
         ServerTls.open(settings, "peer", List.of(), Runnable::run, clock, QuietLog.create())
                 .addTlsHandlers(listener);
         ClientTls.open(settings, clock, QuietLog.create()).secure(dialer, "localhost", 2380);
@@ -134,6 +137,22 @@ class SlowReceiverTest {
                     chunks.flush();
                 });
         assertHasAllBytes(dialer);
+    }
+
+    @Test
+    void buffersThatWaitToBeEncryptedAreMetered() {
+        memory.add(listener, "tenant", /* areCallsCharged= */ true);
+        assertThat(listener.deliver(0, dialer)).isFalse();
+        var _ = listener.writeAndFlush(listener.alloc().ioBuffer().writeZero(200_000));
+        for (int i = 0; i < 10_000; i++) {
+            var _ = listener.writeAndFlush(listener.alloc().ioBuffer(512).writeZero(9));
+        }
+        listener.pipeline().fireChannelReadComplete();
+        assertThat(memory.heldBytes()).isBetween(10_000L * 512, 10_000L * 600);
+
+        deliverAll();
+        listener.pipeline().fireChannelReadComplete();
+        assertThat(memory.heldBytes()).isZero();
     }
 
     private void expectLine(String text) {

@@ -97,7 +97,7 @@ public final class ConnectionMemory {
         removeHandler(connection, ConnectionMeter.of(connection));
         TlsBacklog tlsBacklog = pipeline.get(TlsBacklog.class);
         if (tlsBacklog != null) {
-            pipeline.addLast(tlsBacklog.newResetHandler());
+            pipeline.addLast(tlsBacklog.newPlaintextHandler());
         }
         pipeline.addFirst(
                 new ConnectionMeter(this, connection, owner, areCallsCharged, tlsBacklog));

@@ -42,7 +42,7 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
     private static final int OUTPUT_BYTES_MAX = 128 << 10;
 
     /** The assumed overhead of each buffer that waits for the socket. */
-    private static final int BUFFER_OVERHEAD_BYTES = 512;
+    static final int BUFFER_OVERHEAD_BYTES = 512;
 
     final Channel channel;
 

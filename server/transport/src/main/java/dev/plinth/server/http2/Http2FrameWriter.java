@@ -251,6 +251,11 @@ final class Http2FrameWriter {
     /** Sends all frames, as far as the socket accepts them. */
     void flush() {
         writeBufferToChannel();
+        flushFullBuffers();
+    }
+
+    /** Like {@link #flush}, but goes on collecting frames in the latest buffer. */
+    void flushFullBuffers() {
         if (needsFlush) {
             needsFlush = false;
             ctx.flush();

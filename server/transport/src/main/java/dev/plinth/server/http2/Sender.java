@@ -190,6 +190,14 @@ final class Sender implements Runnable {
         isRunning = true;
         try {
             queueWokenStreams();
+            if (!channel.isWritable()) {
+                out.flushFullBuffers();
+                if (!channel.isWritable()) {
+                    // Short frames share a buffer until the client reads. One buffer for each
+                    // would take fifty times their size.
+                    return;
+                }
+            }
             for (int sent = 0; sent < ROUND_BYTES && channel.isWritable(); ) {
                 ServerStream stream =
                         canServeAwaitingWindow()

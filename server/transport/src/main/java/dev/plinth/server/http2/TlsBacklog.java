@@ -1,14 +1,17 @@
 package dev.plinth.server.http2;
 
 import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelPromise;
 
 /**
  * Estimates the memory that a connection's TLS handlers use for incomplete records and handshake
- * messages, because they do not report it. This handler comes before them in the pipeline. Its
- * estimate is roughly the bytes that have arrived since they last passed data on.
+ * messages, and for output that waits to be encrypted, because they do not report it. This handler
+ * comes before them in the pipeline. Its estimate is roughly the bytes that have arrived since they
+ * last passed data on.
  *
  * <p>It reads five bytes of each record, and allocates nothing. It removes itself from a connection
  * that does not use TLS. Belongs to the event loop.
@@ -56,11 +59,17 @@ final class TlsBacklog extends ChannelInboundHandlerAdapter {
     private int readBufferBytes;
 
     /**
-     * Returns a handler that resets the estimate whenever TLS passes on decrypted data. Add it
+     * What the buffers take beyond their content that were written while the socket was full. TLS
+     * keeps them in a queue of its own, and reports only their content to the channel.
+     */
+    private long unencryptedOverheadBytes;
+
+    /**
+     * Returns a handler that sees the data that TLS has decrypted or is about to encrypt. Add it
      * behind the TLS handlers when the handshake is done.
      */
-    ChannelHandler newResetHandler() {
-        return new ChannelInboundHandlerAdapter() {
+    ChannelHandler newPlaintextHandler() {
+        return new ChannelDuplexHandler() {
             @Override
             public void handlerAdded(ChannelHandlerContext ctx) {
                 helloBytes = 0;
@@ -72,6 +81,25 @@ final class TlsBacklog extends ChannelInboundHandlerAdapter {
                 undeliveredBytes = 0;
                 ctx.fireChannelRead(message);
             }
+
+            @Override
+            public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise) {
+                if (!ctx.channel().isWritable() && message instanceof ByteBuf bytes) {
+                    unencryptedOverheadBytes +=
+                            Math.max(
+                                    ConnectionMeter.BUFFER_OVERHEAD_BYTES,
+                                    bytes.capacity() - bytes.readableBytes());
+                }
+                var _ = ctx.write(message, promise);
+            }
+
+            @Override
+            public void channelWritabilityChanged(ChannelHandlerContext ctx) {
+                if (ctx.channel().isWritable()) {
+                    unencryptedOverheadBytes = 0;
+                }
+                ctx.fireChannelWritabilityChanged();
+            }
         };
     }
 
@@ -82,6 +110,7 @@ final class TlsBacklog extends ChannelInboundHandlerAdapter {
     long heldBytes() {
         return Math.min(helloBytes, HELLO_BYTES_MAX)
                 + 2 * undeliveredBytes
+                + unencryptedOverheadBytes
                 + (recordBytesReceived == 0 ? 0 : recordBytesReceived + readBufferBytes);
     }
 

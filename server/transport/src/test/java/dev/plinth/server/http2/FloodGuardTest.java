@@ -122,6 +122,18 @@ final class FloodGuardTest extends OpenConnection {
         assertFlood(readAll());
     }
 
+    /** The main store's connections have no meter, so they must hold little by themselves. */
+    @Test
+    void unreadAnswersShareBuffersAndArriveLater() {
+        fillSocket();
+        long before = client.heldBytes();
+        for (int i = 0; i < 2000; i++) {
+            client.ping(false, i).exchange();
+        }
+        assertThat(client.heldBytes() - before).isLessThan(64 << 10);
+        assertThat(readAll()).filteredOn(frame -> frame.startsWith("PING")).hasSize(2000);
+    }
+
     /** A client can make the server reset a stream, for example with a short deadline. */
     @Test
     void resetsThatAClientDoesNotReadCloseTheConnection() {
