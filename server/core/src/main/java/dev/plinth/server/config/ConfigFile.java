@@ -118,6 +118,7 @@ public final class ConfigFile {
                     "discovery-config",
                     Map.of("token", "discovery-token"));
 
+    private static final int QUOTED_CHARS_MAX = 1024;
     private static final String SYNTAX_ERROR_PREFIX = "error converting YAML to JSON: yaml: ";
     private static final String VALUE_ERROR_PREFIX = "error unmarshaling JSON: ";
 
@@ -234,12 +235,12 @@ public final class ConfigFile {
                             + place.map(mark -> "line " + (mark.getLine() + 1) + ": ").orElse("")
                             // YAML takes a value that starts with * for an alias, and the error
                             // quotes it. The value may be a password, so replace it with advice.
-                            + String.valueOf(e.getProblem())
+                            + cut(e.getProblem())
                                     .replaceFirst(
                                             "(?s)(?<=undefined alias) .*",
                                             "; put a value that starts with * in quotes"));
         } catch (YamlEngineException e) {
-            throw new ConfigException(SYNTAX_ERROR_PREFIX + e.getMessage());
+            throw new ConfigException(SYNTAX_ERROR_PREFIX + cut(e.getMessage()));
         }
     }
 
@@ -351,7 +352,7 @@ public final class ConfigFile {
                         && flag.group() != GoFlag.Group.HIDDEN
                         && !COMMAND_LINE_ONLY.contains(name);
         values.addKeyWarning(
-                key,
+                cut(key),
                 line(value),
                 isValidKey
                         ? "is ignored; did you mean " + etcdKeyOf(name) + "?"
@@ -404,7 +405,7 @@ public final class ConfigFile {
                                     Locale.ROOT,
                                     "unexpected error setting up %s: %s (line %d)",
                                     key,
-                                    e.getMessage(),
+                                    cut(e.getMessage()),
                                     line(value))
                             : VALUE_ERROR_PREFIX
                                     + String.format(
@@ -412,7 +413,7 @@ public final class ConfigFile {
                                             "%s (line %d): %s; accepted: %s",
                                             key,
                                             line(value),
-                                            e.getMessage(),
+                                            cut(e.getMessage()),
                                             describeAcceptedValues(flag)
                                                     + (takesUnlistedAuto(flag)
                                                             ? ", or auto"
@@ -494,6 +495,21 @@ public final class ConfigFile {
             // etcd rejects a number or boolean here. We use it as it was written.
             default -> scalar.getValue();
         };
+    }
+
+    /**
+     * Shortens a text that may repeat a part of the file. {@code SafeText} does the same, but its
+     * package depends on this one.
+     */
+    private static String cut(@Nullable String text) {
+        String whole = String.valueOf(text);
+        if (whole.length() <= QUOTED_CHARS_MAX) {
+            return whole;
+        }
+        return whole.substring(0, QUOTED_CHARS_MAX)
+                + "... (cut from "
+                + whole.length()
+                + " characters)";
     }
 
     private static IllegalArgumentException invalidValue(ScalarNode scalar) {

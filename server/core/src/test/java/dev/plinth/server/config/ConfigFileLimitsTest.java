@@ -67,4 +67,14 @@ class ConfigFileLimitsTest {
         assertRefused("snapshot-count: '" + "1_".repeat(50_000) + "1'", "snapshot-count");
         assertRefused("snapshot-count: " + "9".repeat(50_000), "snapshot-count");
     }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"grpc-keepalive-timeout: #", "listen-peer-urls: #", "name: !#!x y"})
+    void errorDoesNotRepeatALongText(String line) {
+        assertThatThrownBy(() -> read(line.replace("#", "x".repeat(100_000))))
+                .isInstanceOf(ConfigException.class)
+                .message()
+                .contains("etcd.yaml", "(cut from ")
+                .hasSizeLessThan(2000);
+    }
 }
