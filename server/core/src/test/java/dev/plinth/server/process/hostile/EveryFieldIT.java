@@ -13,8 +13,10 @@ import io.grpc.MethodDescriptor;
 import io.grpc.health.v1.HealthGrpc;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.Deque;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ExecutorService;
@@ -133,21 +135,25 @@ class EveryFieldIT {
     @MethodSource("kinds")
     void serverServesOrRefusesEachAndStartsAgain(Kind kind, @TempDir Path folder) throws Exception {
         List<String> failures = new ArrayList<>();
-        List<Step> steps = steps(kind);
+        // A step keeps its request once it has run, and all of them would fill the heap.
+        Deque<Step> steps = new ArrayDeque<>(steps(kind));
         // After a failure, a new server takes the remaining steps.
-        for (int next = 0; next < steps.size(); ) {
+        while (!steps.isEmpty()) {
+            String name = "the start";
             try (SmallServer server =
-                    new SmallServer(kind, Files.createDirectory(folder.resolve("from-" + next)))) {
+                    new SmallServer(
+                            kind, Files.createDirectory(folder.resolve("left-" + steps.size())))) {
                 server.setUp();
                 try {
-                    while (next < steps.size()) {
-                        run(steps.get(next++), server);
+                    while (!steps.isEmpty()) {
+                        name = steps.getFirst().name();
+                        run(steps.removeFirst(), server);
                     }
                     server.checkMetrics();
                     server.restart();
                     assertThat(server.put()).isTrue();
                 } catch (Exception | AssertionError e) {
-                    failures.add(steps.get(next - 1).name() + ": " + e + "; " + server.lastLine());
+                    failures.add(name + ": " + e + "; " + server.lastLine());
                     System.out.println("FAILED " + failures.getLast());
                 }
             }
