@@ -195,4 +195,13 @@ class ConfigRulesTest {
         assertThatThrownBy(() -> Environment.apply(Map.of("ETCD_MAX_TXN_OPS", "x"), values))
                 .hasMessage("invalid value \"x\" for ETCD_MAX_TXN_OPS: parse error");
     }
+
+    @Test
+    void requestSizeAndElectionTimeoutHaveALimit() throws Exception {
+        var _ = conclude("--max-request-bytes=536870912", "--election-timeout=50000");
+        assertThatThrownBy(() -> conclude("--max-request-bytes=536870913"))
+                .hasMessageContaining("is above 536870912");
+        assertThatThrownBy(() -> conclude("--election-timeout=50001"))
+                .hasMessageContaining("is too long");
+    }
 }

@@ -124,4 +124,13 @@ class TransfersTest {
                 .hasMessageContaining("must stay free");
         assertThat(dataDir).isEmptyDirectory();
     }
+
+    @Test
+    void transfersAtATimeHaveALimit() throws Exception {
+        for (int i = 0; i < 8; i++) {
+            var _ = transfers.beginUpload(file.length);
+        }
+        assertThatThrownBy(() -> transfers.beginUpload(file.length))
+                .hasMessageContaining("already transfers 8");
+    }
 }

@@ -499,4 +499,11 @@ class CatalogStoreTest {
     private static String hex(ByteString bytes) {
         return HexFormat.of().formatHex(bytes.toByteArray());
     }
+
+    @Test
+    void namesOfAKeyspaceHaveALimit() throws RefusedException {
+        String half = "a".repeat(511);
+        refused("have 1025 bytes", create("shop", 10, clients(half + "1", half + "22")));
+        apply(create("shop", 10, clients(half + "1", half + "2")));
+    }
 }

@@ -104,4 +104,15 @@ final class GrpcRequestHandlerTest extends OpenCalls {
         assertThat(client.exchange())
                 .startsWith(trailersOnly(Status.Code.NOT_FOUND, "100%25 gr%C3%BCn%0D%0A~%7F"));
     }
+
+    @Test
+    void textOfAStatusIsCutAtItsLimit() {
+        String longest = "x".repeat(4096);
+        start(UNARY).close(Status.NOT_FOUND.withDescription(longest));
+        assertThat(client.exchange().toString()).contains(longest).doesNotContain("cut from");
+
+        client.headers(3, headers(UNARY), true).exchange();
+        calls.getLast().close(Status.NOT_FOUND.withDescription(longest + "y"));
+        assertThat(client.exchange().toString()).contains(longest + "... (cut from 4097");
+    }
 }

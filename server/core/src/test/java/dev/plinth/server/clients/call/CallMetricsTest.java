@@ -105,4 +105,17 @@ class CallMetricsTest {
                 .hasSize(3)
                 .allMatch(line -> line.length() < 1100);
     }
+
+    @Test
+    void versionsBeyondTheLimitAreCountedTogether() {
+        Meter put = calls.meterFor(KVGrpc.getPutMethod());
+        for (int i = 1; i <= 66; i++) {
+            var _ = put.onCallStarted(Headers.of(List.of("client-api-version", "v" + i)));
+        }
+
+        assertThat(ExpositionFormat.PROMETHEUS.write(metrics).lines())
+                .anyMatch(line -> line.contains("\"v64\""))
+                .noneMatch(line -> line.contains("\"v65\""))
+                .anyMatch(line -> line.contains("\"unknown\"") && line.endsWith(" 2"));
+    }
 }

@@ -16,6 +16,8 @@ import dev.plinth.server.state.result.RefusedException;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 final class ProposalQueueTest {
     private static final int ENTRY_BYTES = 600;
@@ -71,5 +73,21 @@ final class ProposalQueueTest {
         }
         queue.dropAbandoned();
         fill();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"100, 4096, 4096", "100, 4097, 4096", "1048576, 4, 4", "1048576, 5, 4"})
+    void oneAppendHasALimitOfEntriesAndOfBytes(int entryBytes, int offered, int appended)
+            throws RaftException {
+        ProposalQueue large =
+                new ProposalQueue(waiters, () -> false, clock, MemoryQuota.of(64 << 20));
+        for (int id = 1; id <= offered; id++) {
+            var proposal = new OneMember.Outcome(id, 0, entryBytes);
+            waiters.register(proposal, clock.nanos, clock.nanos + OneMember.TIMEOUT_NANOS);
+            assertThat(large.offer(proposal)).isTrue();
+        }
+        RawNode leader = leader();
+        assertThat(large.passToRaft(leader, Long.MAX_VALUE)).isEqualTo(appended);
+        assertThat(large.passToRaft(leader, Long.MAX_VALUE)).isEqualTo(offered - appended);
     }
 }

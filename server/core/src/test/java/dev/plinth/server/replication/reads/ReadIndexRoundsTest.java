@@ -137,4 +137,15 @@ final class ReadIndexRoundsTest {
         rounds.leaderChanged(/* asksAgain= */ false);
         assertThat(outcomes).containsExactly("a LEADER_CHANGED", "b LEADER_CHANGED");
     }
+
+    @Test
+    void waitingReadsHaveALimit() {
+        read("in flight");
+        for (int i = 0; i < 32_768; i++) {
+            read("waiting");
+        }
+        assertThat(outcomes).isEmpty();
+        read("last");
+        assertThat(outcomes).containsExactly("last TOO_MANY_REQUESTS");
+    }
 }

@@ -8,6 +8,7 @@ import java.util.Base64;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 final class PasswordsTest {
@@ -41,5 +42,12 @@ final class PasswordsTest {
         assertThat(shared.matches("secret", hash.getBytes(US_ASCII))).isTrue();
         assertThat(shared.matches("secret", hash.replace("$04$", "$31$").getBytes(US_ASCII)))
                 .isFalse();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"3, $2a$10$", "4, $2a$04$", "32, $2a$10$"})
+    void costOutsideOfTheRangeIsReplaced(int cost, String prefix) throws Exception {
+        String hash = new Passwords(cost, new SecureRandom(), Runnable::run).hash("secret");
+        assertThat(new String(Base64.getDecoder().decode(hash), US_ASCII)).startsWith(prefix);
     }
 }
