@@ -2,6 +2,7 @@ package dev.plinth.server.config;
 
 import static dev.plinth.server.config.ConfigException.refuseIf;
 
+import dev.plinth.server.memory.MemoryPlan;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
@@ -32,11 +33,18 @@ public record BackupConfig(
         return new BackupConfig(
                 flags.text("backup-url"),
                 flags.path("backup-key-file"),
-                flags.number("backup-buffer-bytes"),
+                bufferBytesOf(flags),
                 flags.nanos("backup-interval"),
                 flags.nanos("backup-copy-interval"),
                 flags.nanos("backup-retention"),
                 flags.number("backup-retention-count"));
+    }
+
+    private static long bufferBytesOf(FlagValues flags) {
+        long bytes = flags.number("backup-buffer-bytes");
+        return flags.isGiven("backup-buffer-bytes")
+                ? bytes
+                : Math.min(bytes, MemoryPlan.ofProcess().backupBufferBytesMax());
     }
 
     public boolean isOn() {

@@ -1,5 +1,6 @@
 package dev.plinth.server.memory;
 
+import java.util.Objects;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +28,7 @@ public final class MemoryQuota {
     }
 
     private volatile LongSupplier total = () -> 0;
+    private volatile @Nullable LongSupplier sharedTotal;
     private volatile LongSupplier used = () -> 0;
     private volatile @Nullable Allocation allocation;
 
@@ -41,6 +43,15 @@ public final class MemoryQuota {
      */
     public MemoryQuota setTotalSource(LongSupplier totalBytes) {
         total = totalBytes;
+        return this;
+    }
+
+    /**
+     * Sets the function that returns how much all stores have together while there are keyspaces,
+     * if that differs from the total. Returns this quota.
+     */
+    public MemoryQuota setSharedTotalSource(LongSupplier totalBytes) {
+        sharedTotal = totalBytes;
         return this;
     }
 
@@ -64,6 +75,11 @@ public final class MemoryQuota {
 
     public long totalBytes() {
         return total.getAsLong();
+    }
+
+    /** How much all stores have together while there are keyspaces. */
+    public long sharedTotalBytes() {
+        return Objects.requireNonNullElse(sharedTotal, total).getAsLong();
     }
 
     public long usedBytes() {

@@ -63,18 +63,6 @@ public final class KeyspaceEngines implements ReplicaEngines {
     private static final int SPILL_BYTES = 2 << 20;
 
     /**
-     * The heap's size divided by this is the number of keyspaces that may read history for their
-     * watchers at the same time. Such a read holds up to 5 MiB, which is charged to no budget.
-     */
-    private static final long HEAP_BYTES_PER_HISTORY_READ = 64 << 20;
-
-    /**
-     * Watch messages may exceed the keyspaces' budgets by a quarter of the total memory for
-     * requests.
-     */
-    private static final int OVERCOMMIT_DIVISOR = 4;
-
-    /**
      * Each keyspace is guaranteed some memory of each kind. These are the smallest guarantees that
      * make it usable: enough for two calls at once, and about 2,000 keys.
      */
@@ -154,7 +142,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
         }
         overcommit =
                 new OvercommitPool(
-                        totalBytes(Kind.REQUESTS) / OVERCOMMIT_DIVISOR,
+                        MemoryPlan.tenantOvercommitBytes(totalBytes(Kind.REQUESTS)),
                         task -> withReclaimer(it -> it.runAfterOneSecond(task)));
         disk =
                 new SharedDisk(
@@ -181,8 +169,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
     }
 
     private static BuildTurn historyReadLimit() {
-        long reads = MemoryPlan.ofProcess().heapBytes() / HEAP_BYTES_PER_HISTORY_READ;
-        return new BuildTurn(new Semaphore(Math.clamp(reads, 1, Integer.MAX_VALUE), true));
+        return new BuildTurn(new Semaphore(MemoryPlan.ofProcess().historyReadsMax(), true));
     }
 
     @Override
@@ -190,25 +177,9 @@ public final class KeyspaceEngines implements ReplicaEngines {
         return options;
     }
 
-    /**
-     * Returns how much of this kind all stores have together. The memory for settings, tokens and
-     * open calls, which only keyspaces limit, is taken from the shared part of the heap.
-     */
     @Override
     public long totalBytes(Kind kind) {
-        long shared = mainMemory.of(Kind.SHARED).totalBytes();
-        for (Kind keyspacesOnly : List.of(Kind.SETTINGS, Kind.TOKENS, Kind.CALLS)) {
-            shared -= mainMemory.of(keyspacesOnly).totalBytes();
-        }
-        long bytesMax =
-                switch (kind) {
-                    case SHARED, REQUESTS -> shared;
-                    // The memory of leases cannot be taken back, so leases must leave room for the
-                    // rest.
-                    case LEASES -> Math.min(shared / 2, shared - MemoryPlan.REQUEST_BYTES_MIN);
-                    default -> Long.MAX_VALUE;
-                };
-        return Math.min(mainMemory.of(kind).totalBytes(), Math.max(1, bytesMax));
+        return mainMemory.of(kind).sharedTotalBytes();
     }
 
     @Override

@@ -486,8 +486,8 @@ class GreedyTenantTest {
     }
 
     @Test
-    void limitsOfTenantsComeOutOfTheSharedPart() {
-        // The member has 64 MiB of each, and 3 MiB for settings, tokens and calls.
+    void storesDivideWhatThePlanLeavesWithKeyspaces() {
+        // The member has 64 MiB of each kind, but only 61 MiB of these two with keyspaces.
         for (Kind kind : List.of(Kind.SHARED, Kind.REQUESTS)) {
             assertThat(replica.services().memory().quotas().of(kind).limitBytesIfAlone())
                     .isEqualTo(

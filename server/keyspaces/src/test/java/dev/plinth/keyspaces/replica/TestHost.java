@@ -136,6 +136,9 @@ final class TestHost implements ReplicaNetwork, AutoCloseable {
                     };
             quotas.of(kind).setTotalSource(() -> bytes);
         }
+        for (StoreQuotas.Kind kind : List.of(StoreQuotas.Kind.SHARED, StoreQuotas.Kind.REQUESTS)) {
+            quotas.of(kind).setSharedTotalSource(() -> 61 << 20);
+        }
         return quotas;
     }
 

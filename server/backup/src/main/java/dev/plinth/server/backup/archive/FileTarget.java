@@ -1,5 +1,6 @@
 package dev.plinth.server.backup.archive;
 
+import dev.plinth.server.memory.MemoryPlan;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -41,9 +42,6 @@ public final class FileTarget implements Target {
      * its syncs then wait for one piece at most.
      */
     private static final int SYNC_BYTES = 128 << 10;
-
-    /** The names of one listing take at most this part of the heap. */
-    private static final int LISTING_HEAP_DIVISOR = 64;
 
     private static final FileAttribute<?> OWNER_ONLY_FILE =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
@@ -249,7 +247,7 @@ public final class FileTarget implements Target {
                 new DirectoryPages(
                         (from, max) -> list(folder, from, max),
                         root.resolve(folder),
-                        Runtime.getRuntime().maxMemory() / LISTING_HEAP_DIVISOR),
+                        MemoryPlan.ofProcess().listingBytes()),
                 after);
     }
 

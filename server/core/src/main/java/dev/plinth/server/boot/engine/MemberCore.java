@@ -315,7 +315,11 @@ public record MemberCore(
         StoreMemory storeMemory =
                 memory.isBounded()
                         ? StoreMemory.of(
-                                engine.store(), plan, MemberCore::systemMemoryBytes, quotas)
+                                engine.store(),
+                                plan,
+                                MemberCore::systemMemoryBytes,
+                                config.backup().isOn() ? config.backup().bufferBytes() : 0,
+                                memory)
                         : StoreMemory.unbounded(engine.store(), quotas);
         // These limits are shared by all stores of the process. Only a store whose policy limits
         // these kinds of memory uses them.
@@ -434,7 +438,10 @@ public record MemberCore(
         ServerConfig.Raft raft = config.raft();
         OpenedLog openedLog = engine.openedLog();
         StoreQuotas quotas = engine.backendOpener().quotas();
-        MemoryQuota logQuota = quotas.of(StoreQuotas.Kind.LOG).setTotalSource(plan::logBytes);
+        MemoryQuota logQuota =
+                quotas.of(StoreQuotas.Kind.LOG)
+                        .setTotalSource(plan::logBytes)
+                        .setSharedTotalSource(plan.withKeyspaces()::logBytes);
         try {
             return new Consensus(
                     new Consensus.Settings(
@@ -447,7 +454,8 @@ public record MemberCore(
                             engine.version(),
                             policy.mayBlockRaftLoop(),
                             quotas.of(StoreQuotas.Kind.FORWARDED)
-                                    .setTotalSource(plan::proposalBytes),
+                                    .setTotalSource(plan::proposalBytes)
+                                    .setSharedTotalSource(plan.withKeyspaces()::proposalBytes),
                             logQuota,
                             new LogTruncator.Settings(
                                     engine.membership().localId(),

@@ -65,7 +65,11 @@ public interface StorePolicy {
             OpenedStorage engine, AuthStore auth, MemoryBudget memory, ServiceLimits limits) {
         return memory.isBounded()
                 ? new MainStorePolicy(
-                        auth, engine.alarms(), engine.store().quotas(), MemoryPlan.ofProcess())
+                        auth,
+                        engine.alarms(),
+                        engine.store().quotas(),
+                        MemoryPlan.ofProcess(),
+                        memory)
                 : ClientPolicy.UNLIMITED;
     }
 }

@@ -31,8 +31,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Incoming requests and responses have a pool each. A call that holds memory for its request may
  * wait for that of its response, but never the other way round, so calls cannot block each other
  * for ever. The budget is a part of the <i>shared</i> memory of the {@link MemoryPlan}, in which
- * watchers and leases live too. If they need much of it, both pools get smaller. Other stores in
- * the process also make the pools smaller, through the {@link StoreQuotas}.
+ * watchers, leases, settings and tokens live too. If they need much of it, both pools get smaller.
+ * Other stores in the process also make the pools smaller, through the {@link StoreQuotas}.
  *
  * <p>Two kinds of memory are outside the pools. The <i>backlog</i> is data that waits for slow
  * clients, mostly watch events. It makes the pool for responses smaller, by at most a quarter of
@@ -76,6 +76,12 @@ public final class MemoryBudget {
     private static final int BACKLOG_DIVISOR = 4;
 
     /**
+     * Watchers leave a sixteenth of their room to leases and settings, and all of these leave
+     * another one to tokens. So a flood of one kind stops neither leases nor logins.
+     */
+    private static final int RESERVE_DIVISOR = 16;
+
+    /**
      * If streams wait this long for {@link #hasBacklogReserve}, the clients that hold the backlog
      * are assumed to have stopped reading.
      */
@@ -109,6 +115,7 @@ public final class MemoryBudget {
     private final Map<Use, Counts> counts = new EnumMap<>(Use.class);
     private final AtomicBoolean isCheckScheduled = new AtomicBoolean();
     private volatile @Nullable ScheduledExecutorService timer;
+    private volatile LongSupplier settingAndTokenBytes = () -> 0;
 
     /**
      * At most this much of the backlog counts as this store's use when memory is divided between
@@ -149,6 +156,12 @@ public final class MemoryBudget {
                 limitBytes == 0 ? Integer.MAX_VALUE : plan.txnItemsMax(),
                 leaseBytes,
                 quotas);
+        long sharedBytes =
+                sharedQuota.totalBytes() - plan.sharedBytes() + plan.withKeyspaces().sharedBytes();
+        long requestBytes = Math.min(limitBytes, sharedBytes);
+        sharedQuota.setSharedTotalSource(() -> sharedBytes);
+        requestQuota.setSharedTotalSource(() -> requestBytes);
+        unreservedQuota.setSharedTotalSource(() -> MemoryPlan.unreservedBytes(requestBytes));
     }
 
     private MemoryBudget(
@@ -176,12 +189,12 @@ public final class MemoryBudget {
                         .setUsageSource(this::heldBytes);
         unreservedQuota =
                 quotas.of(Kind.UNRESERVED)
-                        .setTotalSource(() -> limitBytes - limitBytes / INCOMING_DIVISOR)
+                        .setTotalSource(() -> MemoryPlan.unreservedBytes(limitBytes))
                         .setUsageSource(unreservedBytes::get);
         sharedQuota =
                 quotas.of(Kind.SHARED)
                         .setTotalSource(() -> sharedBytes)
-                        .setUsageSource(() -> heldBytes() + leaseAndWatcherBytes());
+                        .setUsageSource(() -> heldBytes() + lastingBytes());
     }
 
     /** The bytes that calls have taken from both pools. */
@@ -212,11 +225,45 @@ public final class MemoryBudget {
     }
 
     /**
-     * The memory of leases, watchers and large open calls. Calls do not wait for it, because it may
-     * never be released.
+     * The memory of leases, watchers, large open calls, settings and tokens. Calls do not wait for
+     * it, because it may never be released.
      */
-    private long leaseAndWatcherBytes() {
-        return leaseBytes.getAsLong() + watcherBytes.get() + largeCallBytes.get();
+    private long lastingBytes() {
+        return leaseBytes.getAsLong()
+                + watcherBytes.get()
+                + largeCallBytes.get()
+                + settingAndTokenBytes.getAsLong();
+    }
+
+    /**
+     * Counts the main store's settings and tokens in the shared memory. Those of keyspaces have
+     * pools of their own.
+     */
+    public void countSettingsAndTokens(LongSupplier bytes) {
+        settingAndTokenBytes = bytes;
+    }
+
+    /** By how much watchers and large calls may grow. It is negative if they are over that. */
+    private long roomForWatchers() {
+        return room(sharedQuota.limitBytes(), /* reserves= */ 2);
+    }
+
+    /**
+     * By how much leases and settings may grow. It does not depend on what other stores hold, which
+     * the quotas can take back.
+     */
+    public long roomForLeasesAndSettings() {
+        return room(sharedQuota.limitBytesIfAlone(), /* reserves= */ 1);
+    }
+
+    /** The same for tokens. */
+    public long roomForTokens() {
+        return room(sharedQuota.limitBytesIfAlone(), /* reserves= */ 0);
+    }
+
+    private long room(long sharedBytes, int reserves) {
+        long bytesMax = sharedBytes - bytesKeptForRequests(sharedBytes);
+        return bytesMax - reserves * (bytesMax / RESERVE_DIVISOR) - lastingBytes();
     }
 
     /**
@@ -305,7 +352,7 @@ public final class MemoryBudget {
      */
     private long bytesForPools(long sharedBytes, long requestBytes) {
         return Math.min(
-                Math.max(sharedBytes - leaseAndWatcherBytes(), bytesKeptForRequests(sharedBytes)),
+                Math.max(sharedBytes - lastingBytes(), bytesKeptForRequests(sharedBytes)),
                 requestBytes);
     }
 
@@ -463,9 +510,8 @@ public final class MemoryBudget {
         if (!isBounded()) {
             return;
         }
-        long sharedBytes = sharedQuota.limitBytes();
-        long used = leaseAndWatcherBytes();
-        if (bytes > sharedBytes - used - bytesKeptForRequests(sharedBytes)) {
+        if (bytes > roomForWatchers()) {
+            long used = lastingBytes();
             throw refusal(Use.WATCHES, bytes, "but watchers and leases take " + used + " already");
         }
         watcherBytes.addAndGet(bytes);
@@ -491,7 +537,7 @@ public final class MemoryBudget {
         long sharedBytes = sharedQuota.limitBytes();
         long room = sharedBytes - bytesKeptForRequests(sharedBytes);
         long used = largeCallBytes.get();
-        if (bytes > Math.min(room / 2 - used, room - leaseAndWatcherBytes())) {
+        if (bytes > Math.min(room / 2 - used, roomForWatchers())) {
             throw refusal(
                     Use.REQUESTS,
                     bytes,

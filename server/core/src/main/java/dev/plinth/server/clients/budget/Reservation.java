@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.budget;
 
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
+import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.memory.MemoryPool;
 import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.rpc.Call;
@@ -23,16 +24,6 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     private static final AtomicLongFieldUpdater<Reservation> OVERCOMMITTED =
             AtomicLongFieldUpdater.newUpdater(Reservation.class, "overcommitted");
     private static final long CLOSED = -1;
-
-    /**
-     * The factor by which overcommitted bytes, which a call takes beyond its pool, are multiplied.
-     *
-     * <p>They count against the limit for <i>unreserved</i> bytes, which are otherwise the network
-     * buffers of requests without a reservation. That limit is two thirds of the budget, for all
-     * stores together. Overcommitted bytes weigh more because they are on the heap. With this
-     * weight, they stay below a quarter of the budget.
-     */
-    private static final int OVERCOMMIT_WEIGHT = 3;
 
     final MemoryBudget memory;
     private final Use use;
@@ -98,7 +89,7 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
         if (lacking <= overcommitted) {
             return true;
         }
-        if (!memory.fitsUnreserved(OVERCOMMIT_WEIGHT * (lacking - overcommitted))) {
+        if (!memory.fitsUnreserved(MemoryPlan.OVERCOMMIT_WEIGHT * (lacking - overcommitted))) {
             memory.quotas().of(Kind.UNRESERVED).reportShortage();
             return false;
         }
@@ -144,10 +135,10 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     private void setOvercommitted(long bytes) {
         if (bytes != overcommitted) {
             long deltaBytes = bytes - OVERCOMMITTED.getAndSet(this, bytes);
-            var _ = memory.chargeUnreserved(OVERCOMMIT_WEIGHT * deltaBytes);
+            var _ = memory.chargeUnreserved(MemoryPlan.OVERCOMMIT_WEIGHT * deltaBytes);
             // chargeUnreserved has counted the weighted bytes as REQUESTS in the metrics. Replace
             // them with the real bytes, under this reservation's use.
-            memory.addCharged(Use.REQUESTS, -OVERCOMMIT_WEIGHT * deltaBytes);
+            memory.addCharged(Use.REQUESTS, -MemoryPlan.OVERCOMMIT_WEIGHT * deltaBytes);
             memory.addCharged(use, deltaBytes);
         }
     }

@@ -44,6 +44,9 @@ public final class StoreMemory {
         /** Returns the limit for all stores of the process together. May be slow. */
         private final LongSupplier computeProcessLimit;
 
+        /** By how much this part may grow before the memory that it shares with others is full. */
+        private final LongSupplier roomBytes;
+
         private final MemoryQuota quota;
         private final AtomicLong refusals = new AtomicLong();
 
@@ -56,12 +59,14 @@ public final class StoreMemory {
                 LongSupplier usedBytes,
                 long processLimitBytesMin,
                 LongSupplier computeProcessLimit,
+                LongSupplier roomBytes,
                 MemoryQuota quota) {
             this.label = label;
             this.errorFormat = errorFormat;
             this.usedBytes = usedBytes;
             this.processLimitBytesMin = processLimitBytesMin;
             this.computeProcessLimit = computeProcessLimit;
+            this.roomBytes = roomBytes;
             this.quota = quota.setTotalSource(this::processLimitBytes);
         }
 
@@ -75,7 +80,10 @@ public final class StoreMemory {
 
         /** This store's limit; 0 if there is none. */
         public long limitBytes() {
-            return quota.limitBytes();
+            long limit = quota.limitBytes();
+            long used = usedBytes();
+            long room = roomBytes.getAsLong();
+            return limit > 0 && room < limit - used ? Math.max(1, used + room) : limit;
         }
 
         private long processLimitBytes() {
@@ -118,6 +126,7 @@ public final class StoreMemory {
             long indexBytesMin,
             LongSupplier indexBytes,
             long leaseBytes,
+            LongSupplier leaseRoomBytes,
             StoreQuotas quotas) {
         this.store = store;
         this.quotas = quotas;
@@ -129,6 +138,7 @@ public final class StoreMemory {
                         store::indexUsedBytes,
                         indexBytesMin,
                         indexBytes,
+                        /* roomBytes= */ () -> Long.MAX_VALUE,
                         // Other stores cannot reuse this index's free blocks, and the memory plan
                         // allows for only as many free bytes as used ones. So if more than half of
                         // the index's memory is free, report half of it as used.
@@ -145,6 +155,7 @@ public final class StoreMemory {
                         store.lessor()::heapBytes,
                         /* processLimitBytesMin= */ 0,
                         () -> leaseBytes,
+                        leaseRoomBytes,
                         quotas.of(Kind.LEASES).setUsageSource(store.lessor()::heapBytes));
     }
 
@@ -152,14 +163,26 @@ public final class StoreMemory {
      * Creates the limits of a member.
      *
      * @param memoryBytes returns the memory of the machine or container; may be slow
+     * @param backupBufferBytes 0 without a backup
      */
     public static StoreMemory of(
-            KeyValueStore store, MemoryPlan plan, LongSupplier memoryBytes, StoreQuotas quotas) {
+            KeyValueStore store,
+            MemoryPlan plan,
+            LongSupplier memoryBytes,
+            long backupBufferBytes,
+            MemoryBudget budget) {
+        StoreQuotas quotas = budget.quotas();
+        MemoryPlan shared = plan.withKeyspaces();
+        quotas.of(Kind.INDEX)
+                .setSharedTotalSource(
+                        () -> shared.indexBytes(memoryBytes.getAsLong(), backupBufferBytes));
+        quotas.of(Kind.LEASES).setSharedTotalSource(() -> Math.max(1, shared.leaseBytes()));
         return new StoreMemory(
                 store,
                 MemoryPlan.INDEX_BYTES_MIN,
-                () -> plan.indexBytes(memoryBytes.getAsLong()),
+                () -> plan.indexBytes(memoryBytes.getAsLong(), backupBufferBytes),
                 plan.leaseBytes(),
+                budget::roomForLeasesAndSettings,
                 quotas);
     }
 
@@ -176,6 +199,7 @@ public final class StoreMemory {
                 /* indexBytesMin= */ 0,
                 /* indexBytes= */ () -> 0,
                 /* leaseBytes= */ 0,
+                /* leaseRoomBytes= */ () -> Long.MAX_VALUE,
                 quotas);
     }
 

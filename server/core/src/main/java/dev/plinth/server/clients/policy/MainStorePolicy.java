@@ -2,6 +2,7 @@ package dev.plinth.server.clients.policy;
 
 import com.google.protobuf.MessageLite;
 import dev.plinth.mvcc.quota.NamespaceQuotas;
+import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.auth.AuthStore;
@@ -22,19 +23,40 @@ public final class MainStorePolicy implements ClientPolicy {
 
     private final AuthStore auth;
     private final SettingsLimit settings;
+    private final MemoryBudget memory;
+    private final long settingBytesMax;
     private final long tokenBytesMax;
 
     public MainStorePolicy(
-            AuthStore auth, AlarmStore alarms, NamespaceQuotas prefixQuotas, MemoryPlan plan) {
+            AuthStore auth,
+            AlarmStore alarms,
+            NamespaceQuotas prefixQuotas,
+            MemoryPlan plan,
+            MemoryBudget memory) {
         this.auth = auth;
+        this.memory = memory;
+        this.settingBytesMax = plan.settingBytes();
         this.settings =
                 new SettingsLimit(
                         auth,
                         alarms,
                         () -> PREFIX_QUOTA_WEIGHT * prefixQuotas.heapBytes(),
-                        plan::settingBytes,
+                        this::settingBytesLimit,
                         OWNER);
         this.tokenBytesMax = plan.tokenBytes();
+        // More than the limits may have been stored earlier. That must not stop watchers or leases.
+        memory.countSettingsAndTokens(() ->
+                Math.min(settings.usedBytes(), settingBytesMax)
+                        + Math.min(auth.tokens().heapBytes(), tokenBytesMax));
+    }
+
+    private long settingBytesLimit() {
+        return Math.clamp(
+                settings.usedBytes() + memory.roomForLeasesAndSettings(), 0, settingBytesMax);
+    }
+
+    private long tokenBytesLimit() {
+        return Math.clamp(auth.tokens().heapBytes() + memory.roomForTokens(), 0, tokenBytesMax);
     }
 
     @Override
@@ -58,13 +80,13 @@ public final class MainStorePolicy implements ClientPolicy {
             throw SettingsLimit.refusal(
                     "tokens of " + OWNER,
                     auth.tokens().heapBytes(),
-                    tokenBytesMax,
+                    tokenBytesLimit(),
                     "reuse them, and let the others expire");
         }
     }
 
     @Override
     public boolean areTokensFull() {
-        return auth.tokens().heapBytes() >= tokenBytesMax;
+        return auth.tokens().heapBytes() >= tokenBytesLimit();
     }
 }

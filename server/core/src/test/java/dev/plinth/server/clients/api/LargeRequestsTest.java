@@ -33,6 +33,7 @@ import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.memory.StoreQuotas;
 import dev.plinth.server.rpc.Headers;
+import dev.plinth.server.state.result.RefusedException;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.nio.file.Path;
@@ -48,8 +49,9 @@ final class LargeRequestsTest {
     private static final MemoryPlan PLAN = new MemoryPlan(88 << 20);
     private static final String NO_MEMORY = "memory budget exceeded";
 
+    private long leaseBytes;
     private final MemoryBudget memory =
-            new MemoryBudget(PLAN.budgetBytes(), PLAN, () -> 0, new StoreQuotas());
+            new MemoryBudget(PLAN.budgetBytes(), PLAN, () -> leaseBytes, new StoreQuotas());
     private final List<Runnable> pool = new ArrayList<>();
     private boolean isPoolBusy;
     @TempDir private Path folder;
@@ -110,12 +112,12 @@ final class LargeRequestsTest {
 
     @Test
     void itemsOfATransactionFollowTheMemory() {
-        assertThat(PLAN.txnItemsMax()).isEqualTo(32_768);
+        assertThat(PLAN.txnItemsMax()).isEqualTo(9011);
 
-        assertThat(call(KVGrpc.getTxnMethod(), wide(32_769)).end().getDescription())
-                .startsWith("etcdserver: too many operations in txn request: it has 32769");
+        assertThat(call(KVGrpc.getTxnMethod(), wide(9012)).end().getDescription())
+                .startsWith("etcdserver: too many operations in txn request: it has 9012");
         assertThat(around.member.proposals).isEmpty();
-        assertThat(call(KVGrpc.getTxnMethod(), wide(32_768)).hasEnded()).isFalse();
+        assertThat(call(KVGrpc.getTxnMethod(), wide(9011)).hasEnded()).isFalse();
         assertThat(around.member.proposals).hasSize(1);
     }
 
@@ -123,13 +125,13 @@ final class LargeRequestsTest {
     void decodedTransactionIsChargedWhileAQueueHasItEvenIfCancelled() {
         isPoolBusy = true;
         for (int i = 0; i < 2; i++) {
-            call(KVGrpc.getTxnMethod(), wide(20_000)).cancel();
+            call(KVGrpc.getTxnMethod(), wide(9000)).cancel();
         }
         assertThat(memory.chargedBytes(Use.REQUESTS))
-                .isGreaterThanOrEqualTo(2 * 20_000 * RequestItems.DECODED_BYTES);
+                .isGreaterThanOrEqualTo(2 * 9000 * RequestItems.DECODED_BYTES);
 
         List<FakeCall> more =
-                nCopies(8, wide(20_000)).stream()
+                nCopies(20, wide(9000)).stream()
                         .map(txn -> call(KVGrpc.getTxnMethod(), txn))
                         .toList();
         assertThat(more.getLast().end().getDescription()).contains(NO_MEMORY);
@@ -247,7 +249,8 @@ final class LargeRequestsTest {
                         state.auth(),
                         state.alarms(),
                         around.store.quotas(),
-                        new MemoryPlan(1 << 20));
+                        new MemoryPlan(1 << 20),
+                        memory);
         around.usePolicy(policy);
         return policy;
     }
@@ -349,5 +352,29 @@ final class LargeRequestsTest {
         AuthLoadCheck.check(around.backend, /* heapBytes= */ 400_000);
         assertThatThrownBy(() -> AuthLoadCheck.check(around.backend, /* heapBytes= */ 200_000))
                 .hasMessageContaining("give the member 132 MiB of memory");
+    }
+
+    @Test
+    void onlyALongTransactionIsCheckedByAnotherThread() {
+        isPoolBusy = true;
+        var _ = call(KVGrpc.getTxnMethod(), wide(1024));
+        assertThat(around.member.proposals).hasSize(1);
+        var _ = call(KVGrpc.getTxnMethod(), wide(1025));
+        assertThat(around.member.proposals).hasSize(1);
+        assertThat(pool).isNotEmpty();
+    }
+
+    @Test
+    void fullSharedMemoryRefusesSettingsBeforeLogins() throws RefusedException {
+        ClientPolicy policy = useSmallPolicy();
+        memory.chargeWatcher(1 << 20);
+        leaseBytes = memory.roomForLeasesAndSettings();
+        assertThat(policy.areSettingsFull()).isTrue();
+        policy.checkLogin();
+
+        leaseBytes += memory.roomForTokens();
+        assertThat(policy.areTokensFull()).isTrue();
+        memory.releaseWatcher(1 << 20);
+        policy.checkLogin();
     }
 }

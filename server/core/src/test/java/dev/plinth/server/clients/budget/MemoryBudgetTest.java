@@ -52,7 +52,7 @@ class MemoryBudgetTest {
         assertThat(told)
                 .singleElement()
                 .asString()
-                .contains("read of 36700160 bytes, but a call gets at most 35651584");
+                .contains("read of 36700160 bytes, but a call gets at most " + plan.budgetBytes());
         assertThat(memory.waitingCalls()).isEqualTo(1);
         first.shrinkTo(MIB);
         assertThat(told).endsWith("granted");
@@ -85,12 +85,20 @@ class MemoryBudgetTest {
     @Test
     void leasesAndWatchersShrinkTheBudgetButLeaveSomeOfIt() throws RefusedException {
         leaseBytes = 20 * MIB;
-        memory.chargeWatcher(6 * MIB);
-        assertThat(memory.callBytesMax()).isEqualTo(MemoryPlan.REQUEST_BYTES_MIN);
+        long room = plan.sharedBytes() - MemoryPlan.REQUEST_BYTES_MIN;
+        long reserve = room / 16;
+        long watcherBytes = room - 2 * reserve - leaseBytes;
+        memory.chargeWatcher(watcherBytes);
         assertThatThrownBy(() -> memory.chargeWatcher(1))
                 .hasMessageContaining("watchers and leases");
+        assertThat(memory.roomForLeasesAndSettings()).isEqualTo(reserve);
+        memory.countSettingsAndTokens(() -> 2 * reserve);
+        assertThat(memory.roomForTokens()).isZero();
+        assertThat(memory.callBytesMax()).isEqualTo(MemoryPlan.REQUEST_BYTES_MIN);
+
         leaseBytes = 0;
-        memory.releaseWatcher(6 * MIB);
+        memory.countSettingsAndTokens(() -> 0);
+        memory.releaseWatcher(watcherBytes);
         assertThat(memory.callBytesMax()).isEqualTo(plan.budgetBytes());
     }
 

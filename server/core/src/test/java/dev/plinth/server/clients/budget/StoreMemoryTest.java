@@ -58,9 +58,49 @@ final class StoreMemoryTest {
         backend.close();
     }
 
+    private MemoryBudget budgetOf(MemoryPlan plan) {
+        return new MemoryBudget(
+                plan.budgetBytes(), plan, store.lessor()::heapBytes, new StoreQuotas());
+    }
+
+    private StoreMemory memoryOf(MemoryPlan plan) {
+        return memoryOf(plan, budgetOf(plan));
+    }
+
+    private StoreMemory memoryOf(MemoryPlan plan, MemoryBudget budget) {
+        return StoreMemory.of(store, plan, () -> 128 * MEBIBYTE, 0, budget);
+    }
+
+    @Test
+    void leasesGetWhatWatchersLeaveWhichIsNeverNothing() throws RefusedException {
+        MemoryBudget budget = budgetOf(PLAN);
+        StoreMemory memory = memoryOf(PLAN, budget);
+        assertThatThrownBy(
+                        () -> {
+                            for (long i = 0; i < PLAN.heapBytes(); i += 512) {
+                                budget.chargeWatcher(512);
+                            }
+                        })
+                .isInstanceOf(RefusedException.class);
+        int leases = 0;
+        while (!memory.areLeasesFull()) {
+            store.lessor().grant(++leases, 100, 0);
+        }
+
+        assertThat(leases).isGreaterThan(1000);
+        assertThat(budget.roomForTokens()).isPositive();
+        assertThat(
+                        store.lessor().heapBytes()
+                                + budget.chargedBytes(MemoryBudget.Use.WATCHES)
+                                + budget.callBytesMax())
+                .isLessThanOrEqualTo(PLAN.sharedBytes());
+        budget.releaseWatcher(MEBIBYTE);
+        memory.checkGrant();
+    }
+
     @Test
     void fullIndexRefusesPutsButNotDeletes() throws RefusedException {
-        StoreMemory memory = StoreMemory.of(store, PLAN, () -> 128 * MEBIBYTE, new StoreQuotas());
+        StoreMemory memory = memoryOf(PLAN);
         for (int i = 0; i < 7; i++) {
             put(i, (int) MEBIBYTE, 0);
         }
@@ -85,7 +125,7 @@ final class StoreMemoryTest {
 
     @Test
     void nodesThatOnlyWaitForAReaderDoNotFillTheIndex() throws RefusedException {
-        StoreMemory memory = StoreMemory.of(store, PLAN, () -> 128 * MEBIBYTE, new StoreQuotas());
+        StoreMemory memory = memoryOf(PLAN);
         try (ReadView _ = store.read()) {
             for (int i = 0; store.indexMemoryBytes() < 10 * MEBIBYTE; i++) {
                 put(i, 100, 0);
@@ -97,9 +137,7 @@ final class StoreMemoryTest {
 
     @Test
     void fullLeasesRefuseOnlyWhatAddsToThemUntilOneEnds() throws RefusedException {
-        StoreMemory memory =
-                StoreMemory.of(
-                        store, new MemoryPlan(30_000), () -> 128 * MEBIBYTE, new StoreQuotas());
+        StoreMemory memory = memoryOf(new MemoryPlan(30_000));
         Lessor lessor = store.lessor();
         lessor.grant(LEASE, 100, 0);
         for (int again = 0; again < 3; again++) {

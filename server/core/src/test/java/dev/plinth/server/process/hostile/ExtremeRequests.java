@@ -209,7 +209,7 @@ final class ExtremeRequests {
                     () -> {
                         int[] keys = {0};
                         return format.request(
-                                tree(path, List.of(25, 25), () -> operations(operation, keys)));
+                                tree(path, List.of(13, 13), () -> operations(operation, keys)));
                     });
         }
     }

@@ -11,6 +11,7 @@ import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.RunningParts;
+import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.consensus.ConsensusMember;
@@ -56,14 +57,6 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
     private static final int TICKING_GROUPS_PER_CORE = 50;
 
     /**
-     * In each direction, the messages that wait in the links may take 1/32 of the heap, but at most
-     * {@link #QUEUED_BYTES_MAX}.
-     */
-    private static final int HEAP_DIVISOR = 32;
-
-    private static final long QUEUED_BYTES_MAX = 64L << 20;
-
-    /**
      * The limits for the links and for snapshots.
      *
      * @param isSnapshotRateFixed whether the rate is the operator's limit for the whole member.
@@ -93,7 +86,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
     public static SharedNetwork start(RunningMember member, KeyspacesPeerEndpoint peerEndpoint) {
         OpenedMember main = member.opened();
         ServerConfig config = main.context().config();
-        long bytesMax = Math.min(QUEUED_BYTES_MAX, Runtime.getRuntime().maxMemory() / HEAP_DIVISOR);
+        long bytesMax = MemoryPlan.ofProcess().linkBytes();
         SharedNetwork network =
                 new SharedNetwork(
                         identity(main.consensus()),

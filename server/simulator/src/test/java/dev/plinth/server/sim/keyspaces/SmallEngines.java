@@ -34,8 +34,7 @@ final class SmallEngines implements ReplicaEngines {
     private static final long GROWTH_BYTES = 32 << 10;
     private static final long MEMORY_BYTES = 64 << 20;
 
-    /** Several of the other kinds of memory are taken out of this one. */
-    private static final long SHARED_MEMORY_BYTES = 8 * MEMORY_BYTES;
+    private static final long SHARED_MEMORY_BYTES = 5 * MEMORY_BYTES;
 
     private final KeyspaceProcess process;
     private final KeyspaceEngines real;

@@ -276,8 +276,7 @@ final class ProcessKeyspaces implements CatalogPeers, MembershipController.Peers
         private static StoreQuotas memory() {
             StoreQuotas memory = new StoreQuotas();
             for (StoreQuotas.Kind kind : StoreQuotas.Kind.values()) {
-                // Several of the other kinds are taken out of the shared memory.
-                long bytes = kind == StoreQuotas.Kind.SHARED ? 8 * MEMORY_BYTES : MEMORY_BYTES;
+                long bytes = kind == StoreQuotas.Kind.SHARED ? 5 * MEMORY_BYTES : MEMORY_BYTES;
                 memory.of(kind).setTotalSource(() -> bytes);
             }
             return memory;
