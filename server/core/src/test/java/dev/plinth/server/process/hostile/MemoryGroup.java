@@ -2,6 +2,7 @@ package dev.plinth.server.process.hostile;
 
 import static org.junit.jupiter.api.Assumptions.abort;
 
+import dev.plinth.server.harness.ServerProcess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -46,6 +47,19 @@ final class MemoryGroup implements AutoCloseable {
     List<String> runner() {
         String processes = group.resolve("cgroup.procs").toString();
         return List.of("sh", "-c", "echo $$ >\"$0\" && exec \"$@\"", processes);
+    }
+
+    /** The memory of a process that the kernel cannot reclaim; 0 if it has ended. */
+    static long anonymousMiB(ServerProcess server) {
+        try {
+            return Files.readAllLines(Path.of("/proc/" + server.handle().pid() + "/status"))
+                    .stream()
+                    .filter(line -> line.startsWith("RssAnon"))
+                    .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")) >> 10)
+                    .sum();
+        } catch (IOException _) {
+            return 0;
+        }
     }
 
     /** Removes the group. Its processes must have ended. */

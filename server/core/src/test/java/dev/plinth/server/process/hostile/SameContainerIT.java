@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.server.process.hostile.ContainerLoads.Load;
 import io.grpc.StatusRuntimeException;
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -82,23 +80,11 @@ class SameContainerIT {
                                         + "; the log ends with "
                                         + plinth.log().getLast())
                         .isEqualTo(SERVED);
-                System.out.println(load.name() + ": Plinth has " + anonymousMiB(plinth) + " MiB");
+                System.out.println(
+                        load.name() + ": Plinth has " + MemoryGroup.anonymousMiB(plinth) + " MiB");
             }
         }
         return outcomes;
-    }
-
-    /** The memory of a process that the kernel cannot reclaim; 0 if it has ended. */
-    private static long anonymousMiB(ServerProcess server) {
-        try {
-            return Files.readAllLines(Path.of("/proc/" + server.handle().pid() + "/status"))
-                    .stream()
-                    .filter(line -> line.startsWith("RssAnon"))
-                    .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")) >> 10)
-                    .sum();
-        } catch (IOException _) {
-            return 0;
-        }
     }
 
     /** Starts etcd again after each load that it did not serve. */
@@ -132,7 +118,7 @@ class SameContainerIT {
 
     /** Before the kernel ends a process that fills its group, it reloads its code for minutes. */
     private static void endIfFull(ServerProcess etcd) {
-        if (anonymousMiB(etcd) >= MIB - FULL_MARGIN_MIB) {
+        if (MemoryGroup.anonymousMiB(etcd) >= MIB - FULL_MARGIN_MIB) {
             etcd.kill();
         }
     }

@@ -67,6 +67,7 @@ final class SmallServer implements AutoCloseable {
 
     private final Kind kind;
     private final Path folder;
+    private final String[] flags;
     private final MemoryGroup group;
     private final int ownPort = LoopbackPorts.free();
 
@@ -79,8 +80,9 @@ final class SmallServer implements AutoCloseable {
     private String token = "";
     private int checkedLines;
 
-    SmallServer(Kind kind, Path folder) throws IOException {
+    SmallServer(Kind kind, Path folder, String... moreFlags) throws IOException {
         this.kind = kind;
+        this.flags = Stream.concat(Stream.of(FLAGS), Stream.of(moreFlags)).toArray(String[]::new);
         this.folder = folder;
         this.group = MemoryGroup.of(MEMORY_BYTES);
         this.process = launch();
@@ -90,10 +92,10 @@ final class SmallServer implements AutoCloseable {
 
     private ServerProcess launch() {
         if (kind != Kind.PROXY) {
-            return ServerProcess.plinthStartingBy(group.runner(), folder.resolve("data"), FLAGS);
+            return ServerProcess.plinthStartingBy(group.runner(), folder.resolve("data"), flags);
         }
         if (upstream == null) {
-            upstream = ServerProcess.plinth(folder.resolve("data"), FLAGS);
+            upstream = ServerProcess.plinth(folder.resolve("data"), flags);
         }
         List<String> program = new ArrayList<>(group.runner());
         program.addAll(List.of(Launcher.program().toString(), "server", "grpc-proxy", "start"));
@@ -125,15 +127,25 @@ final class SmallServer implements AutoCloseable {
         return token;
     }
 
-    private static <S extends AbstractStub<S>> S patient(S stub) {
+    /** The connection of the ordinary client. */
+    Channel root() {
+        return root;
+    }
+
+    /** The memory of the server that the kernel cannot reclaim. */
+    long anonymousMiB() {
+        return MemoryGroup.anonymousMiB(process);
+    }
+
+    static <S extends AbstractStub<S>> S patient(S stub) {
         return stub.withWaitForReady().withDeadlineAfter(30, TimeUnit.SECONDS);
     }
 
-    private AuthGrpc.AuthBlockingStub auth() {
+    AuthGrpc.AuthBlockingStub auth() {
         return patient(AuthGrpc.newBlockingStub(root));
     }
 
-    private KVGrpc.KVBlockingStub keys() {
+    KVGrpc.KVBlockingStub keys() {
         return patient(KVGrpc.newBlockingStub(root));
     }
 
