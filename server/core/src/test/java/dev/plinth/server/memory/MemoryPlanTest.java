@@ -167,9 +167,9 @@ final class MemoryPlanTest {
     /** An API server has about 100 connections, and a watch on each. */
     @ParameterizedTest
     @CsvSource({"1024, 25", "2048, 50", "4096, 100", "10240, 250", "20480, 500"})
-    void thereIsRoomForTheApiServersOfTheManual(long containerMiB, int servers) {
+    void thereIsRoomForTheApiServersOfTheManual(long containerMiB, long servers) {
         MemoryPlan plan = planFor(containerMiB).withKeyspaces();
-        assertThat(plan.tenantConnectionsMax()).isGreaterThan(servers * 100);
+        assertThat(plan.tenantConnectionsMax()).isGreaterThan(Math.toIntExact(servers * 100));
         assertThat(plan.tenantCallBytes()).isGreaterThan(servers * 100 * (8L << 10));
         assertThat(plan.budgetBytes()).isGreaterThan(servers * 3 * MIB / 2);
         assertThat(plan.leaseBytes()).isGreaterThan(servers * MIB);
