@@ -94,10 +94,11 @@ final class GoClientCommand extends PeerMeasurement {
     }
 
     /**
-     * One round of {@code --overload}: what a cluster serves in time when it is offered
-     * twice its capacity, and how fast it responds just afterwards.
+     * One round of {@code --overload}: what a cluster serves in time when it is offered twice its
+     * capacity, and how fast it responds just afterwards.
      */
-    private record Overload(double capacityPerSecond, double servedPerSecond, GoLoad.Round afterwards) {
+    private record Overload(
+            double capacityPerSecond, double servedPerSecond, GoLoad.Round afterwards) {
         static final List<Figure<Overload>> FIGURES =
                 List.of(
                         new Figure<>(
@@ -121,7 +122,8 @@ final class GoClientCommand extends PeerMeasurement {
         static Overload measure(GoLoad load, PeerCluster peer, int seconds)
                 throws IOException, InterruptedException {
             double capacity =
-                    load.servedPerSecond(peer, FULL_LOAD, PATIENT_SECONDS, Math.ceilDiv(seconds, 2));
+                    load.servedPerSecond(
+                            peer, FULL_LOAD, PATIENT_SECONDS, Math.ceilDiv(seconds, 2));
             // A call takes at most a second, so this many clients keep up the rate.
             long rate = Math.max(1, Math.round(2 * capacity));
             String flood = "-work put -clients " + rate + " -rate " + rate;
