@@ -17,6 +17,7 @@ import dev.plinth.server.config.BackupConfig;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.consensus.Consensus;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -26,6 +27,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -51,6 +53,8 @@ final class BackupExtension implements MemberExtension {
      * and the next member uploads the rest from the journal's file.
      */
     private static final Duration RESTART_WAIT = Duration.ofMillis(300);
+
+    private static final Duration FOLDER_CHECK_WAIT = Duration.ofSeconds(2);
 
     private record OpenedTarget(
             Target target, Function<Target, Archive> archiveFactory, BackupSchedule.Pace pace) {}
@@ -251,6 +255,20 @@ final class BackupExtension implements MemberExtension {
                                     : BackupSchedule.Pace.BUCKET);
         } catch (IOException e) {
             throw new StartException(flagToBlame + ": " + Failures.text(e), e);
+        }
+    }
+
+    @Override
+    public void checkStrictly(Log log) throws StartException {
+        OpenedTarget opened = openedTarget;
+        if (opened != null && opened.target() instanceof FileTarget folder) {
+            try {
+                folder.requireWritable(FOLDER_CHECK_WAIT);
+            } catch (TimeoutException e) {
+                log.warn("the backup's directory does not respond, so it is not checked");
+            } catch (IOException e) {
+                throw new StartException("--backup-url: " + Failures.text(e), e);
+            }
         }
     }
 }

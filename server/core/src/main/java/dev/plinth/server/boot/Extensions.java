@@ -84,6 +84,13 @@ final class Extensions implements MemberExtension {
     }
 
     @Override
+    public void checkStrictly(Log log) throws StartException {
+        for (MemberExtension each : all) {
+            each.checkStrictly(log);
+        }
+    }
+
+    @Override
     public void release() {
         all.forEach(MemberExtension::release);
     }

@@ -60,6 +60,7 @@ final class StartChecks implements TakeOver.Checks {
         ReadOnlyChecks checks = new ReadOnlyChecks(config, disk, log);
         checks.checkPorts(running == null ? Set.of() : running.ports());
         checks.checkRevocationLists();
+        start.extensions().checkStrictly(log);
         StoredMember stored = checks.checkFiles();
         Served served;
         if (running == null) {

@@ -1,5 +1,7 @@
 package dev.plinth.server.backup.archive;
 
+import com.google.common.util.concurrent.Uninterruptibles;
+import dev.plinth.server.files.WriteAccess;
 import dev.plinth.server.memory.MemoryPlan;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -22,6 +24,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeSet;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -105,6 +110,26 @@ public final class FileTarget implements Target {
         this.reserve = reserve;
         this.space = space;
         this.quota = quota;
+    }
+
+    /**
+     * Fails if this process cannot write to the directory, or cannot create it.
+     *
+     * @throws TimeoutException if the file system does not respond in time, as a network's may not
+     */
+    public void requireWritable(Duration timeout) throws IOException, TimeoutException {
+        FutureTask<@Nullable String> look =
+                new FutureTask<>(() -> WriteAccess.obstacleForFolder(root));
+        Thread.ofPlatform().name("backup-check").daemon().start(look);
+        String obstacle;
+        try {
+            obstacle = Uninterruptibles.getUninterruptibly(look, timeout);
+        } catch (ExecutionException e) {
+            throw new IOException(e.getCause());
+        }
+        if (obstacle != null) {
+            throw new IOException("cannot write to " + root + ": " + obstacle);
+        }
     }
 
     /** Returns the target for a keyspace's backup in this subfolder, with its own quota. */

@@ -2,6 +2,7 @@ package dev.plinth.server.boot.extension;
 
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.observability.Log;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -19,6 +20,12 @@ public interface MemberExtension {
      * wait for no other machine.
      */
     default void check(ServerConfig config) throws StartException {}
+
+    /**
+     * Called by {@code --check} and before a take-over. Fails for what an ordinary start only warns
+     * of, because the old process may do better. It must change nothing, and must not wait long.
+     */
+    default void checkStrictly(Log log) throws StartException {}
 
     /**
      * Called before any file is opened. This may block for as long as it takes.

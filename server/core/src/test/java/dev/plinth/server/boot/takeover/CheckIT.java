@@ -62,6 +62,7 @@ class CheckIT {
             Path absent = dir.resolve("absent");
             assertFails(check(node, "--audit-log=" + absent.resolve("log")), "--audit-log");
             assertFails(check(node, "--root-password-file=" + absent), absent.toString());
+            assertFails(check(node, "--backup-url=file:///dev/null/backup"), "not a directory");
             assertFails(check(node, "--wal-dir=" + dir), "check --wal-dir");
             assertThat(node.revision()).isEqualTo(2);
 
