@@ -14,10 +14,12 @@ import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.config.BackupConfig;
 import dev.plinth.server.sim.Violation;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Notes what the backups report as stored, and checks that it can be restored. */
 final class BackupLedger implements BackupReplay.Observer {
@@ -47,6 +49,9 @@ final class BackupLedger implements BackupReplay.Observer {
 
     private final World world;
     private final List<Report> reports = new ArrayList<>();
+
+    /** The file with the old and the new key; null unless the key has changed. */
+    private @Nullable Path rotatedKeys;
 
     BackupLedger(World world) {
         this.world = world;
@@ -115,6 +120,11 @@ final class BackupLedger implements BackupReplay.Observer {
         reports.forEach(report -> report.isLastState = false);
     }
 
+    /** An earlier revision may need the new key too, if a copy with that key begins there. */
+    void rotateKeys(Path file) {
+        rotatedKeys = file;
+    }
+
     /** A member has good reason to believe that so much more time has passed. */
     void ageBy(long nanos) {
         reports.forEach(each -> each.keptUntilNanos -= nanos);
@@ -143,9 +153,11 @@ final class BackupLedger implements BackupReplay.Observer {
 
     private void restore(Report report, Map<List<Object>, HistoryChoice> listings)
             throws IOException {
+        Path keyFile = report.config.keyFile();
         Archive archive =
                 world.tools.archive(
-                        world.tools.target(report.config.url()), report.config.keyFile());
+                        world.tools.target(report.config.url()),
+                        keyFile == null || rotatedKeys == null ? keyFile : rotatedKeys);
         if (!report.store.equals(Catalog.MAIN)) {
             archive = archive.ofKeyspace(report.store);
         }

@@ -3,6 +3,7 @@ package dev.plinth.server.sim.operator;
 import static dev.plinth.server.sim.SimulationOptions.MILLI;
 import static dev.plinth.server.sim.SimulationOptions.SECOND;
 
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -31,6 +32,9 @@ final class FlagChange extends Procedure {
         Disaster.Past past = Disaster.Past.of(cluster);
         Map.Entry<String, String> change = world.pick(changes());
         cluster.usualFlags.put(change.getKey(), change.getValue());
+        if (change.getKey().equals("backup-key-file")) {
+            world.ledger.rotateKeys(Path.of(change.getValue()));
+        }
         List<Step> steps = new ArrayList<>();
         for (Machine machine : cluster.machines) {
             steps.add(new Step(change + " at " + machine, () -> restartWith(machine, change)));
