@@ -77,8 +77,8 @@ public final class Batcher {
     /** Runs a change together with those of other threads. Returns when it is committed. */
     public void update(Consumer<WriteTransaction> change) {
         // A thread with an open write transaction would wait for a batch that waits for it. The
-        // database reports that mistake.
-        if (callsMax <= 0 || database.isWritingOnThisThread()) {
+        // database reports that mistake. Steps may be undone, so they share no commit with others.
+        if (callsMax <= 0 || database.isWritingOnThisThread() || database.isInSteps()) {
             database.update(change);
             return;
         }

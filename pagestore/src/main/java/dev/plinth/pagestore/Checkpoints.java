@@ -73,10 +73,13 @@ final class Checkpoints {
     private volatile @Nullable DurableState durable;
 
     /**
-     * Protects the state from before {@link #runWithoutCheckpoints} while that runs. If it fails,
-     * this remains, so that closing the database can still make that state durable.
+     * Protects the state from before {@link #runWithoutCheckpoints} while that runs. If its commits
+     * cannot be undone, this remains, so that closing the database can still make that state durable.
      */
     private volatile @Nullable ReadTransaction beforeSteps;
+
+    /** The innermost call of {@link #runWithoutCheckpoints} that is running. */
+    private volatile @Nullable Steps runningSteps;
 
     /** Whether the database was closed with commits that are not durable. */
     private boolean hasLostCommits;
@@ -201,35 +204,57 @@ final class Checkpoints {
     }
 
     /**
-     * Runs several commits while checkpoints wait. If they throw after a commit, the database
-     * accepts no more writes, so that no checkpoint makes half of the change durable.
+     * Runs several commits while checkpoints wait. If they throw, their commits are undone. If that
+     * is impossible, the database accepts no more writes, so that no checkpoint makes half of the
+     * change durable.
      */
-    void runWithoutCheckpoints(Runnable steps) {
+    void runWithoutCheckpoints(Runnable function) {
         checkpointLock.lock();
-        long txidBefore = database.state().txid();
-        boolean isOutermost = beforeSteps == null;
         try {
-            if (isOutermost && database.acceptsWrites()) {
-                synchronized (fileEndLock) {
-                    ReadTransaction read = database.beginRead();
-                    readers.clearOwnerThread(read.slot());
-                    beforeSteps = read;
-                }
+            if (database.acceptsWrites()) {
+                run(function, beginSteps());
+            } else {
+                function.run(); // its first write throws the reason
             }
-            steps.run();
+        } finally {
+            checkpointLock.unlock();
+        }
+    }
+
+    private Steps beginSteps() {
+        synchronized (fileEndLock) {
+            ReadTransaction read = database.beginRead();
+            readers.clearOwnerThread(read.slot());
+            Steps steps = new Steps(runningSteps, read);
+            if (steps.outer == null) {
+                beforeSteps = read;
+            }
+            runningSteps = steps;
+            return steps;
+        }
+    }
+
+    private void run(Runnable function, Steps steps) {
+        try {
+            function.run();
         } catch (Throwable e) {
-            // Record the failure before the lock is released, because the current state may contain
-            // only a part of the change.
-            if (database.state().txid() != txidBefore) {
-                database.failCommitInSteps(e);
+            if (database.state().txid() != steps.before.id()) {
+                database.undoOrFail(steps, e);
             }
             throw e;
         } finally {
-            if (isOutermost && database.acceptsWrites()) {
+            runningSteps = steps.outer;
+            if (steps.outer != null) {
+                steps.before.close();
+            } else if (database.acceptsWrites()) {
                 releaseStateBeforeSteps();
             }
-            checkpointLock.unlock();
         }
+    }
+
+    /** The innermost call of {@link #runWithoutCheckpoints}, on any thread; null if none runs. */
+    @Nullable Steps runningSteps() {
+        return runningSteps;
     }
 
     /** Whether this thread is inside {@link #runWithoutCheckpoints}. */

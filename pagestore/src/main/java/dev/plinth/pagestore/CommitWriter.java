@@ -239,6 +239,32 @@ final class CommitWriter {
         return next;
     }
 
+    /**
+     * Makes a new state with the content from before some steps. It keeps the present size, because
+     * readers may still use the pages that the steps have added.
+     */
+    CommittedState undo(Steps steps, CommittedState current) {
+        CommittedState before = steps.before.state();
+        long txid = current.txid() + 2; // see Checkpoints
+        Meta old = before.meta();
+        Meta meta =
+                new Meta(
+                        old.pageSize(),
+                        old.flags(),
+                        old.root(),
+                        old.rootSequence(),
+                        Meta.NO_FREELIST,
+                        current.meta().highWaterMark(),
+                        txid);
+        Freelist list = freelist();
+        list.undoCommitsAfter(before.txid(), txid, steps.added, steps.removed);
+        freeCounts = new FreeCounts(list.freeCount(), list.pendingCount());
+        if (savesChecksums) {
+            pageFile.savedSums().recordUndo(txid, steps.removed, steps.added);
+        }
+        return CommittedState.of(pageFile, meta, before.mark());
+    }
+
     private void requireConsistent(CommittedState next) {
         List<Finding> findings = new ArrayList<>();
         next.check(freelist().freeAndPendingPages(), CheckOptions.wholeFile(), findings::add);

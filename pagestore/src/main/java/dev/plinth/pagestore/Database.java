@@ -318,10 +318,13 @@ public final class Database implements AutoCloseable {
     /**
      * Runs several write transactions that become durable together or not at all, for a change that
      * is too large for the memory. Checkpoints wait meanwhile, but new readers see each commit. If
-     * the steps throw after a commit, the database accepts no more writes until it is opened again.
-     * {@link #close} then makes the state from before the steps durable, unless the disk has failed
-     * or a page is damaged, and throws because later commits are lost. If the steps throw {@link
-     * DatabaseException.Corrupted} after a commit, so do all later writes and checkpoints.
+     * the steps throw, their commits are undone, and the database remains usable.
+     *
+     * <p>That is impossible if another thread has written meanwhile, because it would lose its
+     * commit unawares, or if a write transaction is still open. The database then accepts no more
+     * writes until it is opened again. {@link #close} makes the state from before the steps
+     * durable, unless the disk has failed or a page is damaged, and throws because later commits
+     * are lost.
      *
      * @param steps must not make a checkpoint, and no thread may close the database while they run
      * @throws IllegalStateException unless durability is {@link Durability#AT_CHECKPOINT}
@@ -347,7 +350,13 @@ public final class Database implements AutoCloseable {
     /** Syncs a transaction's pages as the options say, and publishes the new state. */
     void completeCommit(WriteTransaction transaction, Meta meta) {
         try {
-            state = commitWriter.complete(meta, transaction.mark(), transaction.counters());
+            CommittedState next =
+                    commitWriter.complete(meta, transaction.mark(), transaction.counters());
+            Steps steps = checkpoints.runningSteps();
+            if (steps != null) {
+                steps.onCommit(state.txid(), next.txid(), commitWriter.commitBuffer());
+            }
+            state = next;
         } catch (IOException e) {
             throw fail("commit", e);
         } catch (RuntimeException | Error e) {
@@ -447,12 +456,40 @@ public final class Database implements AutoCloseable {
         }
     }
 
+    /** Goes back to the content from before steps that have thrown, or else blocks all writes. */
+    void undoOrFail(Steps steps, Throwable cause) {
+        boolean isUndone = false;
+        // Do not wait for a write transaction, whose thread may be waiting for the steps to end.
+        boolean isLocked = writerLock.tryAcquire();
+        try {
+            CommittedState current = state;
+            if (isLocked && acceptsWrites() && steps.canUndo(current)) {
+                state = commitWriter.undo(steps, current);
+                if (steps.outer != null) {
+                    steps.outer.onChange(current.txid(), state.txid(), steps.removed, steps.added);
+                }
+                isUndone = true;
+            }
+        } finally {
+            if (!isUndone) {
+                failCommitInSteps(cause);
+            }
+            if (isLocked) {
+                writerLock.release();
+            }
+        }
+    }
+
+    /** Whether this thread is inside {@link #commitInSteps}. */
+    boolean isInSteps() {
+        return checkpoints.isInSteps();
+    }
+
     /**
-     * Blocks further writes after {@link #commitInSteps} has thrown. A damaged page is remembered
-     * as such, so that later writes report the damage and not a failed write: the caller may then
-     * go on reading, and get a repair meanwhile.
+     * Blocks further writes. A damaged page is remembered as such, so that later writes report the
+     * damage and not a failed write: the caller may then go on reading, and get a repair meanwhile.
      */
-    void failCommitInSteps(Throwable cause) {
+    private void failCommitInSteps(Throwable cause) {
         if (failure == null && cause instanceof DatabaseException.Corrupted corrupted) {
             damage = corrupted;
         }

@@ -11,6 +11,7 @@ import dev.plinth.walio.io.Errno;
 import dev.plinth.walio.io.sim.CallKind;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
@@ -46,13 +47,33 @@ class CommitInStepsTest {
     }
 
     @Test
-    void aCheckpointThatWaitsForFailingStepsSavesNothing() throws Exception {
+    void aCheckpointThatWaitsForFailingStepsSavesNoneOfThem() throws Exception {
+        try (Database database = open()) {
+            FutureTask<Checkpoint> checkpoint = new FutureTask<>(database::checkpoint);
+            Thread thread = new Thread(checkpoint);
+            Runnable steps =
+                    () -> {
+                        database.update(write -> write.createBucket(FIRST));
+                        startUntilItWaits(thread);
+                        throw new DatabaseException.Full();
+                    };
+            assertThatThrownBy(() -> database.commitInSteps(steps))
+                    .isInstanceOf(DatabaseException.Full.class);
+            assertThat(checkpoint.get().advanced()).isTrue();
+            try (ReadTransaction durable = database.beginDurableRead()) {
+                assertThat(durable.bucket(FIRST)).isNull();
+            }
+        }
+    }
+
+    @Test
+    void stepsAreNotUndoneTogetherWithTheCommitOfAnotherThread() throws Exception {
         assertThat(checkpointDuringStepsThatThrow(new DatabaseException.Full()))
                 .isInstanceOf(DatabaseException.Failed.class);
     }
 
     @Test
-    void damageThatEndsTheStepsRemainsTheReason() throws Exception {
+    void damageThatEndsSuchStepsRemainsTheReason() throws Exception {
         RuntimeException damage = new DatabaseException.Corrupted(FILE, 7, "wrong checksum");
         assertThat(checkpointDuringStepsThatThrow(damage)).isSameAs(damage);
     }
@@ -70,7 +91,7 @@ class CommitInStepsTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void closeSavesTheCommitsBeforeFailedStepsUnlessASyncHasFailed(boolean failsSync) {
+    void closeSavesTheCommitsBeforeStepsThatStayUnlessASyncHasFailed(boolean failsSync) {
         Database database = open();
         database.update(write -> write.createBucket(FIRST).put(FIRST, new byte[5000]));
         Runnable steps =
@@ -80,6 +101,7 @@ class CommitInStepsTest {
                         database.update(write ->
                                 write.createBucketIfMissing(FIRST).put(FIRST, new byte[6000]));
                     }
+                    commitOnAnotherThread(database);
                     if (failsSync) {
                         disk.faults().fail(CallKind.SYNC, 1, Errno.EIO);
                         database.sync();
@@ -124,6 +146,7 @@ class CommitInStepsTest {
             Runnable steps =
                     () -> {
                         database.update(write -> write.createBucket(FIRST));
+                        commitOnAnotherThread(database);
                         startUntilItWaits(thread);
                         throw error;
                     };
@@ -136,6 +159,13 @@ class CommitInStepsTest {
             assertThat(read.bucket(FIRST)).isNull();
         }
         return checkpoint.exceptionNow();
+    }
+
+    private static void commitOnAnotherThread(Database database) {
+        CompletableFuture.runAsync(
+                        () -> database.update(write -> write.createBucket(SECOND)),
+                        task -> new Thread(task).start())
+                .join();
     }
 
     private static void startUntilItWaits(Thread thread) {

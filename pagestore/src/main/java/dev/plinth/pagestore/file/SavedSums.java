@@ -9,6 +9,7 @@ import java.nio.IntBuffer;
 import java.util.BitSet;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.stream.LongStream;
 import java.util.zip.CRC32C;
 
 /**
@@ -166,6 +167,21 @@ public final class SavedSums {
             written[2 * run + 1] = buffer.runLength(run);
         }
         unsavedCommits.add(new Commit(txid, written, buffer.freedRuns()));
+    }
+
+    /** Notes that a state uses old pages again in place of newer ones, as for a commit. */
+    public void recordUndo(long txid, BitSet restored, BitSet freed) {
+        unsavedCommits.add(new Commit(txid, runsOf(restored), runsOf(freed)));
+    }
+
+    private static long[] runsOf(BitSet pages) {
+        LongStream.Builder runs = LongStream.builder();
+        for (int first = pages.nextSetBit(0); first >= 0; ) {
+            int end = pages.nextClearBit(first);
+            runs.add(first).add(end - first);
+            first = pages.nextSetBit(end);
+        }
+        return runs.build().toArray();
     }
 
     /**

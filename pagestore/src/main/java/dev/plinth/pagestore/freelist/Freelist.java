@@ -4,6 +4,7 @@ import dev.plinth.pagestore.format.FreelistPage;
 import dev.plinth.walio.io.Check;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.Map;
 import java.util.TreeMap;
 
@@ -301,6 +302,37 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
         }
         if (hasAllocated) { // this reads the whole map
             allocatedBy.removeValue(txid);
+        }
+    }
+
+    /**
+     * Lets transaction {@code txid} go back to the pages of a snapshot that is still being read.
+     *
+     * @param added the pages that are in use, but not in the snapshot; they become pending
+     * @param removed the snapshot's pages that are pending; they are in use again
+     */
+    public final void undoCommitsAfter(long snapshot, long txid, BitSet added, BitSet removed) {
+        long expectedPending = pendingCount - removed.cardinality();
+        for (Pending entry : pending.tailMap(snapshot, /* inclusive= */ false).values()) {
+            int kept = 0;
+            for (int i = 0; i < entry.pages.size(); i++) {
+                long page = entry.pages.get(i);
+                if (removed.get(Math.toIntExact(page))) {
+                    removeFromStoredList(page);
+                    pendingCount--;
+                } else {
+                    entry.pages.set(kept, page);
+                    entry.allocatedBy.set(kept++, entry.allocatedBy.get(i));
+                }
+            }
+            entry.pages.truncate(kept);
+            entry.allocatedBy.truncate(kept);
+        }
+        Check.that(pendingCount == expectedPending, "snapshot %d has lost pages", snapshot);
+        for (int page = added.nextSetBit(0); page >= 0; page = added.nextSetBit(page + 1)) {
+            // Overflow pages have no entry. This id is early enough for all of the pages.
+            allocatedBy.put(page, snapshot + 1);
+            free(txid, page, /* pageCount= */ 1);
         }
     }
 
