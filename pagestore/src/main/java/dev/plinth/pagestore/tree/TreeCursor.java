@@ -50,6 +50,10 @@ public final class TreeCursor {
     /** Offset of the element in the mapping, if its page is not loaded as a node. */
     private long elementOffset;
 
+    // That element's fields. They are read once, because each access to the mapping has its checks.
+    private long flagsAndPosition;
+    private long keyAndValueSize;
+
     /**
      * How many more elements this leaf has, if the tree cannot change. Moving to them takes a
      * single addition. 0 means that the next step must take the slow path.
@@ -169,10 +173,16 @@ public final class TreeCursor {
         if (steps > 0) {
             remainingInLeaf = steps - 1;
             indexes[depth - 1]++;
-            elementOffset += LeafPage.ELEMENT_SIZE;
+            readElement(elementOffset + LeafPage.ELEMENT_SIZE);
             return true;
         }
         return nextSlow();
+    }
+
+    private void readElement(long offset) {
+        elementOffset = offset;
+        flagsAndPosition = mappedFile.get(Bytes.LONG, offset);
+        keyAndValueSize = mappedFile.get(Bytes.LONG, offset + Long.BYTES);
     }
 
     private boolean nextSlow() {
@@ -227,7 +237,7 @@ public final class TreeCursor {
         indexes[top - 1] = index;
         offsets[top] = offset;
         indexes[top] = 0;
-        elementOffset = LeafPage.element(offset, 0);
+        readElement(LeafPage.element(offset, 0));
         remainingInLeaf = count - 1;
         return true;
     }
@@ -300,7 +310,7 @@ public final class TreeCursor {
         int top = depth - 1;
         leaf = nodes[top];
         if (leaf == null) {
-            elementOffset = LeafPage.element(offsets[top], indexes[top]);
+            readElement(LeafPage.element(offsets[top], indexes[top]));
         }
         if (tree.space == null) {
             remainingInLeaf = PageHeader.count(mappedFile, offsets[top]) - 1 - indexes[top];
@@ -440,14 +450,14 @@ public final class TreeCursor {
         PageNode node = leaf;
         return node != null
                 ? NodeSpace.offset(node.materializeKeyValue(indexes[depth - 1]))
-                : LeafPage.keyOffset(mappedFile, elementOffset);
+                : elementOffset + (flagsAndPosition >>> Integer.SIZE);
     }
 
     public int keySize() {
         PageNode node = leaf;
         return node != null
                 ? node.keySize(indexes[depth - 1])
-                : LeafPage.keySize(mappedFile, elementOffset);
+                : (int) keyAndValueSize;
     }
 
     public long valueOffset() {
@@ -458,14 +468,14 @@ public final class TreeCursor {
         PageNode node = leaf;
         return node != null
                 ? node.valueSize(indexes[depth - 1])
-                : LeafPage.valueSize(mappedFile, elementOffset);
+                : (int) (keyAndValueSize >>> Integer.SIZE);
     }
 
     public boolean isBucket() {
         PageNode node = leaf;
         return node != null
                 ? node.isBucket(indexes[depth - 1])
-                : LeafPage.isBucket(mappedFile, elementOffset);
+                : (flagsAndPosition & LeafPage.BUCKET_FLAG) != 0;
     }
 
     public byte[] keyBytes() {
