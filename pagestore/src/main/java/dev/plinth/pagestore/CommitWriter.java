@@ -10,7 +10,6 @@ import dev.plinth.pagestore.file.MetaMarks;
 import dev.plinth.pagestore.file.PageFile;
 import dev.plinth.pagestore.file.SavedSums;
 import dev.plinth.pagestore.file.WritableMapping;
-import dev.plinth.pagestore.format.FreelistPage;
 import dev.plinth.pagestore.format.Meta;
 import dev.plinth.pagestore.freelist.ArrayFreelist;
 import dev.plinth.pagestore.freelist.BitmapFreelist;
@@ -20,6 +19,7 @@ import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.FreelistKind;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.pagestore.tree.ByteArena;
+import dev.plinth.pagestore.tree.DeletionCost;
 import dev.plinth.pagestore.tree.TreeCounters;
 import dev.plinth.walio.io.SideFile;
 import java.io.IOException;
@@ -34,14 +34,6 @@ import org.jspecify.annotations.Nullable;
  * transaction, except for {@link #freeCounts}, {@link #totals} and {@link #setMustReuseFreePages}.
  */
 final class CommitWriter {
-    /** The pages on the paths to a few keys, and their neighbours. */
-    private static final long RESERVE_PAGES_FOR_PATHS = 32;
-
-    private static final long RESERVE_BYTES_FOR_VALUES_MAX = 32 << 20;
-
-    /** How many scattered free pages make up for each page of a run that the reserve lacks. */
-    private static final long SCATTERED_PAGES_PER_RUN_PAGE = 4;
-
     private final Options options;
     private final PageFile pageFile;
     private final MemorySegment metaPage;
@@ -50,9 +42,7 @@ final class CommitWriter {
     private final CommitBuffer commitBuffer;
     private final WritableMapping writableMapping;
     private final TreeCounters totals = new TreeCounters();
-
-    /** The most pages that one node has taken since the file was opened. */
-    private long longestRun;
+    private final DeletionReserve reserve;
 
     private volatile boolean mustReuseFreePages;
     private volatile @Nullable Freelist freelist;
@@ -71,6 +61,9 @@ final class CommitWriter {
         this.metaPage = metaPage;
         this.commitBuffer = new CommitBuffer(pageFile.pageSize());
         this.writableMapping = new WritableMapping(pageFile, options.durability());
+        this.reserve =
+                new DeletionReserve(
+                        pageFile, options.maxSizeBytes(), persistsFreelist(), matchesBboltLayout());
     }
 
     void loadFreelist(CommittedState state) {
@@ -129,28 +122,25 @@ final class CommitWriter {
      * @param hasPuts whether the caller has inserted or replaced anything. Unless the trees have
      *     shrunk, the commit must then leave room for a later one that deletes data
      * @param addedPages how many more pages the trees have than before
+     * @param change the nodes that the commit adds and removes
      * @throws DatabaseException.Failed if the disk is full. The commit can then be rolled back
      * @throws IOException if anything else fails, so that the file's content is in doubt
      */
-    void writePages(Meta base, Meta meta, boolean hasPuts, long addedPages, TreeCounters counters)
+    void writePages(
+            Meta base,
+            Meta meta,
+            boolean hasPuts,
+            long addedPages,
+            DeletionCost change,
+            TreeCounters counters)
             throws IOException {
-        long longest = longestRun;
-        for (int run = 0; run < commitBuffer.treeRunCount(); run++) {
-            longest = Math.max(longest, commitBuffer.runLength(run));
-        }
         long end = meta.highWaterMark();
         try {
-            if (end > base.highWaterMark()) {
-                long reserve = hasPuts && addedPages >= 0 ? pagesForDeletion(end, longest) : 0;
-                requireRoomBelowMaxSize(end, reserve);
-                pageFile.growTo(end, reserve, pagesForDeletion(base.highWaterMark(), longestRun));
-            } else if (hasPuts && addedPages > 0) {
-                keepReserve(end, longest);
-            }
+            reserve.makeRoom(base, end, hasPuts, addedPages, change, freelist());
             counters.writes += pageFile.write(commitBuffer);
             // Write zeros after the new end, which makes the syncs of the next commits cheaper.
             pageFile.zeroFillAhead(base.highWaterMark(), end);
-            longestRun = longest; // a refused value must not raise the reserve
+            reserve.onWritten(change);
         } catch (IOException e) {
             // Unlike a failed sync, a refused write has lost nothing that was written before.
             if (SideFile.isOutOfSpace(e)) {
@@ -159,51 +149,6 @@ final class CommitWriter {
             }
             throw e;
         }
-    }
-
-    /**
-     * Throws if new data that fits into free pages leaves too little room for a deletion. Earlier
-     * deletions may have extended the file into the reserve, and free pages must then replace it.
-     */
-    private void keepReserve(long end, long longest) throws IOException {
-        long reserve = pagesForDeletion(end, longest);
-        long unused = freelist().freeCount() + freelist().pendingCount();
-        long missing = reserve - unused;
-        requireRoomBelowMaxSize(end - unused, reserve);
-        // Scattered pages are of no use to a large leaf. But small values must not be refused when
-        // much is free.
-        long run = pagesForValues(longest);
-        if (longest > 1
-                && unused < reserve + SCATTERED_PAGES_PER_RUN_PAGE * run
-                && !freelist().hasRunBelow(end, run)) {
-            requireRoomBelowMaxSize(end, run);
-            missing = Math.max(missing, run);
-        }
-        if (missing > 0) {
-            pageFile.reserveAfter(end, missing, pagesForDeletion(end, longestRun));
-        }
-    }
-
-    private void requireRoomBelowMaxSize(long pages, long reserve) {
-        long maxPages = options.maxSizeBytes() / pageFile.pageSize();
-        if (!pageFile.hasRoomFor(pages + Math.min(reserve, maxPages / 16))) {
-            throw new DatabaseException.Full();
-        }
-    }
-
-    /** How many new pages it may take to delete a few keys or any bucket from a full file. */
-    private long pagesForDeletion(long highWaterMark, long longest) {
-        // The list may then have all pages. It has two runs that take turns, each with spare pages.
-        long list =
-                persistsFreelist()
-                        ? 3 * FreelistPage.pagesFor(highWaterMark, pageFile.pageSize())
-                        : 0;
-        return list + pagesForValues(longest) + Math.min(highWaterMark, RESERVE_PAGES_FOR_PATHS);
-    }
-
-    /** A deletion copies the other values of its leaf, and those of one that it is merged with. */
-    private long pagesForValues(long longest) {
-        return Math.min(2 * longest, RESERVE_BYTES_FOR_VALUES_MAX / pageFile.pageSize());
     }
 
     /**

@@ -11,6 +11,7 @@ import dev.plinth.pagestore.freelist.Freelist;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.pagestore.tree.BucketTree;
+import dev.plinth.pagestore.tree.DeletionCost;
 import dev.plinth.pagestore.tree.NodeSpace;
 import dev.plinth.pagestore.tree.PageSink;
 import dev.plinth.pagestore.tree.TreeCounters;
@@ -329,7 +330,8 @@ public final class WriteTransaction extends Transaction {
         CommitWriter writer = database.commitWriter();
         long start = writer.nowNanos();
         try {
-            writer.writePages(base.meta(), meta, hasPuts, sink.treePageBalance, counters);
+            writer.writePages(
+                    base.meta(), meta, hasPuts, sink.treePageBalance, sink.change, counters);
         } catch (IOException e) {
             throw database.fail("commit", e);
         }
@@ -468,6 +470,7 @@ public final class WriteTransaction extends Transaction {
      */
     private final class CommitSink implements PageSink {
         private final CommitBuffer buffer = database.commitWriter().commitBuffer();
+        private final DeletionCost change = new DeletionCost(database.pageSize());
         private long freelistFirstPage;
         private long freelistPageCount;
 
@@ -535,8 +538,14 @@ public final class WriteTransaction extends Transaction {
         }
 
         @Override
+        public void onFilled(MemorySegment bytes, long offset, long pages) {
+            change.addRun(bytes, offset, pages);
+        }
+
+        @Override
         public void free(long page, long pages) {
             freeRun(page, pages);
+            change.removeRun(base.pages().map(), page * base.meta().pageSize(), pages);
             treePageBalance -= pages;
         }
 

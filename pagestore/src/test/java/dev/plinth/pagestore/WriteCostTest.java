@@ -133,6 +133,27 @@ class WriteCostTest {
     }
 
     @Test
+    void descendingKeysAfterALargeValueShareAPage() {
+        try (Database database = open(Options.defaults())) {
+            commit(database, bucket -> bucket.put(key(0), new byte[10 * PAGE]));
+            commit(database, bucket -> bucket.put(key(100), new byte[1]));
+            long before = usedPages(database);
+            for (int number = 99; number > 80; number--) {
+                byte[] key = key(number);
+                // The leaf, the branch, the file's root and the list of free pages.
+                assertThat(commit(database, bucket -> bucket.put(key, new byte[1])).pageCount)
+                        .isEqualTo(4);
+            }
+            assertThat(usedPages(database)).isEqualTo(before);
+        }
+    }
+
+    private static long usedPages(Database database) {
+        Stats stats = database.stats();
+        return stats.sizeBytes() / PAGE - stats.freePages() - stats.pendingPages();
+    }
+
+    @Test
     void durableCommitOfScatteredKeysTakesFewCalls() {
         try (Database database = open(Options.defaults())) {
             load(database, _ -> {});

@@ -39,7 +39,7 @@ final class PageNode {
      * An element of at least this many pages is large: giving it a leaf of its own wastes at most
      * an eighth of its size.
      */
-    private static final int LARGE_PAGES = 8;
+    static final int LARGE_PAGES = 8;
 
     final NodeSpace space;
     @Nullable PageNode parent;
@@ -67,7 +67,7 @@ final class PageNode {
      */
     private boolean hasElementList;
 
-    private boolean hasNewLargeValue;
+    private boolean separatesLargeValues;
 
     /** The committed page that this node replaces; 0 if there is none. */
     long page;
@@ -131,6 +131,7 @@ final class PageNode {
         node.page = page;
         node.pageCount = page == 0 ? 0 : PageHeader.overflow(map, offset) + 1;
         node.count = count;
+        node.separatesLargeValues = leaf && count == 1 && node.pageCount >= LARGE_PAGES;
         node.pageOffset = offset;
         if (count > 0) {
             node.keyInParent = node.keyPlace(0);
@@ -239,9 +240,11 @@ final class PageNode {
         return bytes >= (long) LARGE_PAGES * space.pages.pageSize();
     }
 
-    /** Whether this transaction has put a {@linkplain #isLarge large} element into the leaf. */
-    boolean hasNewLargeValue() {
-        return hasNewLargeValue;
+    /**
+     * Whether the leaf has a {@linkplain #isLarge large} element that is new, or had it for itself.
+     */
+    boolean separatesLargeValues() {
+        return separatesLargeValues;
     }
 
     /** Size of the whole node as one page, including the header. */
@@ -402,6 +405,23 @@ final class PageNode {
         return child;
     }
 
+    /** Whether a child is a leaf that is not loaded, and as long as a large element. */
+    boolean isLargeUnloadedLeaf(int index) {
+        if (childNodes[index] != null) {
+            return false;
+        }
+        long offset = space.pages.locate(childPage(index));
+        return PageHeader.isLeaf(space.pages.map(), offset)
+                && space.pages.runLength(offset) >= LARGE_PAGES;
+    }
+
+    /** Inserts the elements of the previous leaf, from an index on, before all others. */
+    void prepend(PageNode previous, int from) {
+        for (int i = from; i < previous.count; i++) {
+            insert(i - from, previous.elementPlace(i));
+        }
+    }
+
     /**
      * Inserts an element at {@code index}. In a branch, the new element's child is not loaded.
      *
@@ -434,7 +454,7 @@ final class PageNode {
         long bytes = dataBytes(index);
         dataBytes += bytes;
         if (leaf) {
-            hasNewLargeValue |= isLargeSize(bytes);
+            separatesLargeValues |= isLargeSize(bytes);
         } else {
             childNodes[index] = null;
         }
@@ -545,7 +565,7 @@ final class PageNode {
         // reading each element.
         if (from == 0) {
             part.dataBytes = dataBytes;
-            part.hasNewLargeValue = hasNewLargeValue;
+            part.separatesLargeValues = separatesLargeValues;
         }
         space.counters.steps += part.count;
         return part;
@@ -589,7 +609,7 @@ final class PageNode {
         }
         count += right.count;
         dataBytes += right.dataBytes;
-        hasNewLargeValue |= right.hasNewLargeValue;
+        separatesLargeValues |= right.separatesLargeValues;
         space.counters.steps += right.count;
     }
 
@@ -602,7 +622,7 @@ final class PageNode {
         elementPlaces = child.elementPlaces;
         childNodes = child.childNodes;
         dataBytes = child.dataBytes;
-        hasNewLargeValue |= child.hasNewLargeValue;
+        separatesLargeValues |= child.separatesLargeValues;
         if (!leaf) {
             adopt(0, count);
         }

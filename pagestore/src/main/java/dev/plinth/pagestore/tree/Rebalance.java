@@ -9,7 +9,8 @@ import java.util.List;
  * default fill level) or has too few keys. It is merged with its left sibling, or with the right
  * one if it is the first child. The size of the result does not matter, because the commit's next
  * step, {@link Spill}, splits it again if necessary. An empty node is removed. A root branch with
- * one child is replaced by that child.
+ * one child is replaced by that child. Unless the file must equal bbolt's, a large sibling is left
+ * alone: its copy would save at most a page, and a full disk has no room for it.
  *
  * <p>We visit nodes in key order. bbolt iterates over a hash map, so if a transaction has several
  * deletions, the shape of its tree varies from run to run.
@@ -101,12 +102,15 @@ final class Rebalance {
     }
 
     /**
-     * Loads a child, and returns false if it is damaged. The caller then skips the merge, because a
-     * small node is harmless and no reason to fail the commit. If the file has no checksums, this
-     * method throws instead.
+     * Loads a child, and returns false if it is damaged or large. The caller then skips the merge, because a
+     * small node is harmless and no reason to fail the commit. If the file has no checksums, damage
+     * makes this method throw instead.
      */
     private boolean tryReadChild(PageNode parent, int index) {
         try {
+            if (!tree.space().followsBbolt && parent.isLargeUnloadedLeaf(index)) {
+                return false;
+            }
             var _ = parent.readChild(index);
             return true;
         } catch (DatabaseException.Corrupted e) {

@@ -125,6 +125,10 @@ final class Spill {
         // If the transaction has appended a key after all others, the last node of each level is a
         // "growing end", where further appends are likely. Split divides such nodes differently.
         boolean isGrowingEnd = tree.hasGrownAtEnd();
+        if (!root.isLeaf() && root.count() == 1 && root.childNode(0) == null) {
+            freeOldPage(root); // its only child was not worth a copy, and takes its place
+            return root.childPage(0);
+        }
         PageNode top = root;
         while (true) {
             spillChildren(top, isGrowingEnd);
@@ -174,6 +178,8 @@ final class Spill {
         int from = split.countKeptElements(child, isGrowingEnd);
         if (from == 0) {
             freeOldPage(child);
+        } else if (!isGrowingEnd && moveToNextLeaf(parent, index, child, from)) {
+            return index;
         }
         int last = index;
         for (int to : split.pieceEnds(child, from, isGrowingEnd)) {
@@ -191,6 +197,23 @@ final class Spill {
         return last;
     }
 
+    /**
+     * Moves a few new elements after a large value to the next leaf, if that is an ordinary one.
+     * Otherwise, descending keys would take a page for each commit.
+     */
+    private boolean moveToNextLeaf(PageNode parent, int index, PageNode leaf, int from) {
+        if (index + 1 == parent.count()
+                || leaf.serializedBytes(from, leaf.count()) >= tree.pageSize()
+                || parent.isLargeUnloadedLeaf(index + 1)) {
+            return false;
+        }
+        PageNode next = parent.readChild(index + 1);
+        if (next.isLeaf()) {
+            next.prepend(leaf, from);
+        }
+        return next.isLeaf();
+    }
+
     /** The branch element for a piece that begins with the node's element {@code from}. */
     private long elementFor(PageNode node, int from, long page) {
         // An empty node has no first key.
@@ -203,7 +226,9 @@ final class Spill {
     private long writeAsCopy(PageNode node) {
         freeOldPage(node);
         long page = sink.allocate(1);
-        node.copy(sink.buffer(), sink.bufferOffset(), page);
+        MemorySegment buffer = sink.buffer();
+        node.copy(buffer, sink.bufferOffset(), page);
+        sink.onFilled(buffer, sink.bufferOffset(), /* pages= */ 1);
         space.counters.spills++;
         return page;
     }
@@ -226,6 +251,7 @@ final class Spill {
         long written = node.write(buffer, offset, from, to, page, runLength - 1);
         Check.that(written == bytes, "a page has %d bytes instead of %d", written, bytes);
         buffer.asSlice(offset + bytes, runLength * pageSize - bytes).fill((byte) 0);
+        sink.onFilled(buffer, offset, runLength);
         space.counters.spills++;
         return page;
     }

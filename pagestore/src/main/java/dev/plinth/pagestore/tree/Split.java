@@ -16,9 +16,9 @@ import java.util.Arrays;
  * <ul>
  *   <li>If the tree has grown at its end, the last node of each level is divided into full pages.
  *       Ascending keys are never inserted into those pages, so they need no spare room.
- *   <li>Elsewhere, if a leaf has received a <em>large</em> value, which spans many pages, each
- *       piece gets at most one large value. Otherwise, every put would copy up to three
- *       neighbouring values.
+ *   <li>A new <em>large</em> value, which spans many pages, gets a leaf of its own and keeps it.
+ *       Otherwise, a put or a deletion would copy up to three neighbouring values, for which a full
+ *       disk has no room.
  * </ul>
  */
 final class Split {
@@ -59,19 +59,15 @@ final class Split {
         if (oldCount == 0 || oldCount == node.count()) {
             return 0;
         }
-        // At a growing end, the elements must take more than a page on average. Elsewhere, the last
-        // old element and the first new one must both be large.
+        // At a growing end, it is enough that the elements take more than a page on average.
         boolean isKept =
-                isGrowingEnd
-                        ? oldCount >= KEYS_MIN && node.pageCount > oldCount
-                        : separatesLargeValues(node)
-                                && node.isLarge(oldCount - 1)
-                                && node.isLarge(oldCount);
+                (isGrowingEnd && oldCount >= KEYS_MIN && node.pageCount > oldCount)
+                        || (separatesLargeValues(node) && node.isLarge(oldCount - 1));
         return isKept ? oldCount : 0;
     }
 
     private boolean separatesLargeValues(PageNode node) {
-        return usesAdditionalRules && node.hasNewLargeValue();
+        return usesAdditionalRules && node.separatesLargeValues();
     }
 
     /**
@@ -93,8 +89,8 @@ final class Split {
                 // An element has only 32 bits for the position of its key.
                 to = Math.min(count, from + KEYS_MIN);
             }
-            if (!isGrowingEnd && separatesLargeValues(node)) {
-                to = indexOfSecondLargeValue(node, from, to);
+            if (separatesLargeValues(node)) {
+                to = endAtLargeValue(node, from, to);
             }
             if (to == count) {
                 break;
@@ -124,12 +120,11 @@ final class Split {
         return last;
     }
 
-    /** The index of the second large element in {@code [from, to)}, or {@code to}. */
-    private static int indexOfSecondLargeValue(PageNode node, int from, int to) {
-        int large = 0;
+    /** Shortens the piece {@code [from, to)} so that it is one large element, or has none. */
+    private static int endAtLargeValue(PageNode node, int from, int to) {
         for (int i = from; i < to; i++) {
-            if (node.isLarge(i) && ++large == 2) {
-                return i;
+            if (node.isLarge(i)) {
+                return Math.max(i, from + 1);
             }
         }
         return to;

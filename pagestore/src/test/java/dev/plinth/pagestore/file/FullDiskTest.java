@@ -3,6 +3,7 @@ package dev.plinth.pagestore.file;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
 import dev.plinth.pagestore.Transaction;
@@ -34,6 +35,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 class FullDiskTest {
     private static final Path FOLDER = Path.of("/data");
     private static final Path FILE = FOLDER.resolve("db");
+    private static final byte[] OTHER = {1};
+    private static final long LIMIT = 2 << 20;
 
     private SimulatedDisk disk = new SimulatedDisk();
 
@@ -170,7 +173,7 @@ class FullDiskTest {
 
     /** Deletions take the reserve into the file, where the puts after them must not use it up. */
     @ParameterizedTest
-    @CsvSource({"100, 5, true", "100, 5, false", "800, 1, false", "4000, 1, true"})
+    @CsvSource({"100, 5, true", "100, 5, false", "800, 1, false", "4000, 1, true", "9000, 3, true"})
     void deletionsSucceedEachTimeTheFileIsFullAgain(int length, int deletions, boolean hasMaximum)
             throws IOException {
         long limit = 512 << 10;
@@ -194,6 +197,89 @@ class FullDiskTest {
             assertThat(accepted).isGreaterThan(10);
             verify(database);
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, 1, false, false", "40, 25, false, true", "1, 2, true, false", "3, 1, true, true"})
+    void bucketWithManyNestedOnesCanBeCleared(
+            int buckets, int values, boolean hasMaximum, boolean reopens) throws IOException {
+        Options options = limitedOptions(hasMaximum);
+        Database database = createLimited(options);
+        database.update(write -> {
+            Bucket mixed = write.createBucket(OTHER);
+            for (int i = 0; i < 3000; i++) {
+                if (i % (buckets + values) < buckets) {
+                    mixed.createBucket(Codec.INT.encode(i)).put(OTHER, new byte[30]);
+                } else {
+                    mixed.put(Codec.INT.encode(i), new byte[60]);
+                }
+            }
+        });
+        try (Database full = fillUp(database, options, reopens)) {
+            full.update(write -> write.createBucketIfMissing(OTHER).clear());
+            verify(full);
+        }
+    }
+
+    /** With a fill level, large values share their leaves, as in the files of bbolt. */
+    @ParameterizedTest
+    @CsvSource({"false, false", "false, true", "true, false", "true, true"})
+    void keyThatSharesItsLeafWithLargeValuesCanBeDeleted(boolean hasMaximum, boolean reopens)
+            throws IOException {
+        Options options = limitedOptions(hasMaximum);
+        Database database = createLimited(options);
+        database.update(write -> {
+            Bucket large = write.createBucket(OTHER);
+            large.setFillPercent(0.5);
+            for (int i = 0; i < 3; i++) {
+                large.put(Codec.INT.encode(i), new byte[150_000]);
+            }
+        });
+        try (Database full = fillUp(database, options, reopens)) {
+            full.update(write -> write.createBucketIfMissing(OTHER).delete(Codec.INT.encode(1)));
+            verify(full);
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, 2", "1, 2", "0, 3", "1, 1"})
+    void anyKeysAmongLargeValuesCanBeDeletedTogether(int first, int step) throws IOException {
+        Options options = limitedOptions(/* hasMaximum= */ false);
+        Database database = createLimited(options);
+        for (int key = 0; key < 18; key++) {
+            assertThat(put(database, key, key % 3 == 2 ? 10 : 100_000)).isTrue();
+        }
+        try (Database full = fillUp(database, options, /* reopens= */ true)) {
+            full.update(write -> {
+                for (int key = first; key < 18; key += step) {
+                    map(write).delete(key);
+                    committed.remove(key);
+                }
+            });
+            verify(full);
+        }
+    }
+
+    private static Options limitedOptions(boolean hasMaximum) {
+        return Options.defaults().withPageSize(1024).withMaxSizeBytes(hasMaximum ? LIMIT : 0);
+    }
+
+    private Database createLimited(Options options) {
+        Database database = create(options);
+        if (options.maxSizeBytes() == 0) {
+            disk.faults().capacity(LIMIT);
+        }
+        return database;
+    }
+
+    private Database fillUp(Database database, Options options, boolean reopens)
+            throws IOException {
+        if (reopens) {
+            database.close();
+        }
+        Database full = reopens ? open(options) : database;
+        fill(full, 20_000);
+        return full;
     }
 
     /** Adds ever shorter values, until even a short one is refused. */

@@ -89,6 +89,7 @@ class SplitTest {
             Pages pages = file.pages(NEW_FILE_PAGES);
             NodeSpace space = new NodeSpace(pages, arena, new TreeCounters(), false);
             BucketTree tree = BucketTree.at(pages, space, ROOT_PAGE, 0);
+            tree.setFillPercent(0.5); // otherwise, each value gets a leaf of its own
             for (int i = 0; i < 4; i++) {
                 tree.putFromSource(key(i), huge, i);
             }
