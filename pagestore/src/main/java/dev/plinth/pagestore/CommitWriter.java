@@ -100,6 +100,8 @@ final class CommitWriter {
     void prepare(long pages, long highWaterMark) {
         long occupied = highWaterMark - freelist().freeCount();
         long spare = (occupied - freelist().pendingCount()) * options.sparePercent() / 100;
+        // The pages that readers keep are unused too. Together, they stay below half of the file.
+        spare = Math.min(spare, spare + spare / 2 - freelist().pendingCount());
         freelist().limitSpread(occupied, spare);
         // Contiguous space is only worth a larger file if commits wait for the device.
         boolean mayGrow = options.durability() == Durability.EVERY_COMMIT && !mustReuseFreePages;

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * would extend the file. Two rules prevent that. The search returns to the start of the file once
  * it has passed the tolerated number of free pages ({@link #limitSpread}). And if a node has found
  * no run, and further ones like it could exceed that number, commits take the lowest pages that
- * fit, as bbolt does.
+ * fit, as bbolt does. They also do that while readers keep many pages pending.
  *
  * <p>The <em>stored list</em> is the copy of this list in the file. It needs a long run in every
  * commit. Two such runs are reserved and take turns. Otherwise, small allocations would break them
@@ -159,7 +159,7 @@ public final class BitmapFreelist extends Freelist {
         if (!mayExceedSparePages(missingRunLength)) {
             missingRunLength = 0;
         }
-        spreadEnd = missingRunLength > 0 ? 0 : occupiedPages + sparePages;
+        spreadEnd = missingRunLength > 0 || sparePages < 0 ? 0 : occupiedPages + sparePages;
     }
 
     private boolean mayExceedSparePages(long runLength) {
@@ -276,7 +276,8 @@ public final class BitmapFreelist extends Freelist {
                 return run.length();
             }
         }
-        return needed + needed / NEEDED_PER_SPARE_PAGE;
+        // Readers keep the list of each state that they read, and would keep its spare pages too.
+        return sparePages < 0 ? needed : needed + needed / NEEDED_PER_SPARE_PAGE;
     }
 
     private boolean isFree(ListRun run) {

@@ -111,7 +111,8 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
      * #prepare}.
      *
      * @param occupiedPages how many pages are used or pending
-     * @param sparePages how many free pages are tolerated among them
+     * @param sparePages how many free pages are tolerated among them; negative if so many are
+     *     pending that no space may be traded for speed
      */
     public void limitSpread(long occupiedPages, long sparePages) {}
 

@@ -13,10 +13,13 @@ import dev.plinth.pagestore.typed.Codec;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import dev.plinth.walio.peers.Sizes;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Small values are overwritten, and now and then a large one. At most half of the file ends up
@@ -85,6 +88,41 @@ class FileSizeTest {
         Stats stats = database.stats();
         database.close();
         return stats;
+    }
+
+    /** Each commit has a reader, which stays open for a number of further commits. */
+    private static Stats runWithReaders(int readersMax, FreelistKind kind) {
+        SimulatedDisk disk = new SimulatedDisk();
+        disk.makeDurableDirectory(Path.of("/data"));
+        Options options = Options.defaults().withPageSize(PAGE).withFreelist(kind);
+        Random random = new Random(1);
+        Deque<Transaction> readers = new ArrayDeque<>();
+        try (Database database = Database.open(disk, FILE, options)) {
+            // With a fill level, both kinds of list get the same tree.
+            database.update(write -> {
+                write.createBucket(Codec.STRING.encode("s")).setFillPercent(0.5);
+                IntStream.range(0, 2000).forEach(key -> map(write, "s").put(key, new byte[100]));
+            });
+            for (int commit = 0; commit < COMMITS / 2; commit++) {
+                readers.add(database.beginRead());
+                putSmall(database, random.ints(5, 0, 2000));
+                if (readers.size() == readersMax) {
+                    readers.remove().close();
+                }
+            }
+            readers.forEach(Transaction::close);
+            return database.stats();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 20, 40, 70})
+    void readersThatOverlapCostNoMoreThanWithBbolt(int readers) {
+        Stats stats = runWithReaders(readers, FreelistKind.BITMAP);
+        if (2 * (stats.freePages() + stats.pendingPages()) * PAGE > stats.sizeBytes()) {
+            assertThat(stats.sizeBytes())
+                    .isLessThanOrEqualTo(runWithReaders(readers, FreelistKind.ARRAY).sizeBytes());
+        }
     }
 
     @ParameterizedTest
