@@ -74,7 +74,8 @@ final class Checkpoints {
 
     /**
      * Protects the state from before {@link #runWithoutCheckpoints} while that runs. If its commits
-     * cannot be undone, this remains, so that closing the database can still make that state durable.
+     * cannot be undone, this remains, so that closing the database can still make that state
+     * durable.
      */
     private volatile @Nullable ReadTransaction beforeSteps;
 

@@ -102,9 +102,9 @@ final class Rebalance {
     }
 
     /**
-     * Loads a child, and returns false if it is damaged or large. The caller then skips the merge, because a
-     * small node is harmless and no reason to fail the commit. If the file has no checksums, damage
-     * makes this method throw instead.
+     * Loads a child, and returns false if it is damaged or large. The caller then skips the merge,
+     * because a small node is harmless and no reason to fail the commit. If the file has no
+     * checksums, damage makes this method throw instead.
      */
     private boolean tryReadChild(PageNode parent, int index) {
         try {

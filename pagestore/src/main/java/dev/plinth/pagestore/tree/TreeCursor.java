@@ -455,9 +455,7 @@ public final class TreeCursor {
 
     public int keySize() {
         PageNode node = leaf;
-        return node != null
-                ? node.keySize(indexes[depth - 1])
-                : (int) keyAndValueSize;
+        return node != null ? node.keySize(indexes[depth - 1]) : (int) keyAndValueSize;
     }
 
     public long valueOffset() {

@@ -200,7 +200,12 @@ class FullDiskTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"1, 1, false, false", "40, 25, false, true", "1, 2, true, false", "3, 1, true, true"})
+    @CsvSource({
+        "1, 1, false, false",
+        "40, 25, false, true",
+        "1, 2, true, false",
+        "3, 1, true, true"
+    })
     void bucketWithManyNestedOnesCanBeCleared(
             int buckets, int values, boolean hasMaximum, boolean reopens) throws IOException {
         Options options = limitedOptions(hasMaximum);
