@@ -28,10 +28,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Cursor {
     private final Bucket bucket;
+    private final Transaction transaction;
+    private final boolean isWritable;
     private final TreeCursor cursor;
 
     Cursor(Bucket bucket, @Nullable ScanWindow window, @Nullable UsedPages usedPages) {
         this.bucket = bucket;
+        this.transaction = bucket.transaction();
+        this.isWritable = bucket.tree().isWritable();
         this.cursor =
                 new TreeCursor(
                         bucket.tree(),
@@ -41,13 +45,13 @@ public final class Cursor {
 
     /** Moves to the first element. Returns false if the bucket is empty. */
     public boolean first() {
-        bucket.requireValid();
+        requireValid();
         return cursor.first();
     }
 
     /** Moves to the last element. Returns false if the bucket is empty. */
     public boolean last() {
-        bucket.requireValid();
+        requireValid();
         return cursor.last();
     }
 
@@ -56,7 +60,7 @@ public final class Cursor {
      * if there is none.
      */
     public boolean seek(byte[] key) {
-        bucket.requireValid();
+        requireValid();
         return cursor.seek(key, key.length);
     }
 
@@ -81,8 +85,8 @@ public final class Cursor {
      * @throws DatabaseException.Corrupted if the bucket's root is damaged
      */
     public boolean seekIntact(byte[] key) {
-        bucket.requireValid();
-        if (bucket.tree().isWritable()) {
+        requireValid();
+        if (isWritable) {
             throw new IllegalStateException("only for a read transaction");
         }
         byte[] intact = IntactKeys.firstAtOrAfter(bucket.tree(), key);
@@ -98,7 +102,7 @@ public final class Cursor {
      * Moves to the next element. Returns false if there is none, or if the cursor has no position.
      */
     public boolean next() {
-        bucket.requireValid();
+        requireValid();
         return cursor.next();
     }
 
@@ -107,7 +111,7 @@ public final class Cursor {
      * position.
      */
     public boolean previous() {
-        bucket.requireValid();
+        requireValid();
         return cursor.previous();
     }
 
@@ -128,7 +132,6 @@ public final class Cursor {
     }
 
     private MemorySegment slice(long offset, int length) {
-        Transaction transaction = bucket.transaction();
         return transaction instanceof WriteTransaction writer
                 ? writer.slice(cursor.segment(), offset, length)
                 : transaction.memory().slice(offset, length);
@@ -150,7 +153,7 @@ public final class Cursor {
     /** Points the view to the key. */
     public void key(ByteView view) {
         requireElement();
-        view.set(bucket.transaction(), cursor.segment(), cursor.keyOffset(), cursor.keySize());
+        view.set(transaction, cursor.segment(), cursor.keyOffset(), cursor.keySize());
     }
 
     /** Points the view to the value. The element must not be a bucket. */
@@ -158,11 +161,7 @@ public final class Cursor {
         requireElement();
         requireValue();
         long keyOffset = cursor.keyOffset(); // the value follows the key
-        view.set(
-                bucket.transaction(),
-                cursor.segment(),
-                keyOffset + cursor.keySize(),
-                cursor.valueSize());
+        view.set(transaction, cursor.segment(), keyOffset + cursor.keySize(), cursor.valueSize());
     }
 
     /** Whether the element is a bucket. */
@@ -177,8 +176,8 @@ public final class Cursor {
      * the bucket. Throws if the cursor has no position, or the element is a bucket.
      */
     public void delete() {
-        bucket.requireValid();
-        if (!bucket.tree().isWritable()) {
+        requireValid();
+        if (!isWritable) {
             throw new DatabaseException.TransactionNotWritable();
         }
         if (!cursor.isPositioned()) {
@@ -192,8 +191,16 @@ public final class Cursor {
         }
     }
 
+    /** A scan calls this three times for each key, and a reader's bucket cannot be deleted. */
+    private void requireValid() {
+        transaction.requireOpen();
+        if (isWritable) {
+            bucket.requireValid();
+        }
+    }
+
     private void requireElement() {
-        bucket.requireValid();
+        requireValid();
         if (!cursor.isOnElement()) {
             throw new IllegalStateException("the cursor is not on an element");
         }

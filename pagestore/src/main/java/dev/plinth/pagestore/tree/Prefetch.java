@@ -37,15 +37,10 @@ final class Prefetch {
         use(sum);
     }
 
-    /** Whether it pays to call {@link #leaves} for those that follow this leaf. */
-    static boolean isUsefulAfter(Pages pages, long leaf) {
-        return PageHeader.overflow(pages.map(), leaf) > 0 && pages.fitsInMemory();
-    }
-
     /**
      * Loads the headers of a branch's children {@code [from, to)}, and then both ends of their
-     * values, next to which the keys are. With large values, each of these is in another page of
-     * memory. It stops at a child that is not validated, which may be damaged or on the device.
+     * first values, next to which the keys are. With large values, each of these is in another page
+     * of memory. It stops at a child that is not validated, which may be damaged or on the device.
      */
     void leaves(Pages pages, long branch, int from, int to) {
         MemorySegment map = pages.map();

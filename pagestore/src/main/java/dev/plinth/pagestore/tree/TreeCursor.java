@@ -66,7 +66,7 @@ public final class TreeCursor {
     /** How many of the following leaves have been prefetched. */
     private int leavesAhead;
 
-    /** Created by the first scan through large values. */
+    /** Created by the first scan through several leaves. */
     private @Nullable Prefetch prefetch;
 
     /**
@@ -219,7 +219,7 @@ public final class TreeCursor {
             // A short scan must not pay for many leaves, so their number grows with the scan.
             int end = Math.min(siblings, index + leavesPassed);
             leavesAhead = end - index - 1;
-            if (leavesAhead > 0 && Prefetch.isUsefulAfter(pages, offsets[top])) {
+            if (leavesAhead > 0 && pages.fitsInMemory()) {
                 if (prefetch == null) {
                     prefetch = new Prefetch();
                 }
