@@ -68,7 +68,7 @@ final class DeletionReserve {
         DeletionCost next = cost.plus(change);
         if (end > base.highWaterMark()) {
             if (addsData) {
-                requireRoomBelowMaxSize(end, pagesForPaths(end), pagesForCopies(next));
+                requireRoomBelowMaxSize(end, next);
             }
             pageFile.growTo(
                     end, addsData ? pages(end, next) : 0, pages(base.highWaterMark(), cost));
@@ -109,14 +109,14 @@ final class DeletionReserve {
         long reserve = pages(end, next);
         long unused = freelist.freeCount() + freelist.pendingCount();
         long missing = reserve - unused;
-        requireRoomBelowMaxSize(end - unused, pagesForPaths(end), pagesForCopies(next));
+        requireRoomBelowMaxSize(end - unused, next);
         // Scattered pages are of no use to a leaf of several. But small values must not be refused
         // when much is free.
         long run = next.pagesToDeleteAKey(followsBbolt);
         if (run > 2
                 && unused < reserve + SCATTERED_PAGES_PER_RUN_PAGE * run
                 && !freelist.hasRunBelow(end, run)) {
-            requireRoomBelowMaxSize(end, /* forPaths= */ 0, run);
+            requireRoomFor(end + next.pagesToDeleteALargestValue(followsBbolt));
             missing = Math.max(missing, run);
         }
         if (missing > 0) {
@@ -124,11 +124,16 @@ final class DeletionReserve {
         }
     }
 
-    private void requireRoomBelowMaxSize(long end, long forPaths, long forCopies) {
-        long maxPages = maxSizeBytes / pageFile.pageSize();
-        // A tiny file has short paths. Its single pages are among them, and need no further room.
-        long reserve = Math.min(forPaths + 2, maxPages / 16) + Math.max(0, forCopies - 2);
-        if (!pageFile.hasRoomFor(end + reserve)) {
+    /** A large value may take the last room below the maximum, because deleting it needs little. */
+    private void requireRoomBelowMaxSize(long end, DeletionCost content) {
+        long forKey = content.pagesToDeleteALargestValue(followsBbolt);
+        // A tiny file has short paths, and must not consist of its reserve.
+        long forPaths = Math.min(pagesForPaths(end), maxSizeBytes / pageFile.pageSize() / 16);
+        requireRoomFor(end + forPaths + forKey + content.pagesToClear() + guessedPages);
+    }
+
+    private void requireRoomFor(long pages) {
+        if (!pageFile.hasRoomFor(pages)) {
             throw new DatabaseException.Full();
         }
     }

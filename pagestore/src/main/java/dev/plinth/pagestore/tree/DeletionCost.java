@@ -20,6 +20,10 @@ public final class DeletionCost {
 
     private final int pageSize;
     private long longestRun;
+
+    /** The most pages that a node takes without its largest element. */
+    private long longestRest;
+
     private long mixedLeaves;
     private long leavesOfBuckets;
 
@@ -66,8 +70,24 @@ public final class DeletionCost {
     public void addRun(MemorySegment bytes, long offset, long pages) {
         // A large value in a leaf of its own is never copied; see Rebalance.
         boolean isShared = PageHeader.count(bytes, offset) > 1;
-        longestRun = Math.max(longestRun, isShared ? pages : Math.min(pages, PageNode.LARGE_PAGES));
+        long run = isShared ? pages : Math.min(pages, PageNode.LARGE_PAGES);
+        long rest =
+                run > PageNode.LARGE_PAGES
+                        ? Math.max(PageNode.LARGE_PAGES, run - pagesOfLargestElement(bytes, offset))
+                        : run;
+        longestRun = Math.max(longestRun, run);
+        longestRest = Math.max(longestRest, rest);
         countBuckets(bytes, offset, pages, /* sign= */ 1);
+    }
+
+    private long pagesOfLargestElement(MemorySegment bytes, long offset) {
+        boolean isLeaf = PageHeader.isLeaf(bytes, offset);
+        long largest = 0;
+        for (int i = 0; i < PageHeader.count(bytes, offset); i++) {
+            long element = LeafPage.element(offset, i);
+            largest = Math.max(largest, Elements.dataBytes(isLeaf, bytes, element));
+        }
+        return largest / pageSize;
     }
 
     /** Removes a node. The longest run stays, because the second longest is not known. */
@@ -103,6 +123,7 @@ public final class DeletionCost {
     public DeletionCost plus(DeletionCost change) {
         DeletionCost sum = new DeletionCost(pageSize);
         sum.longestRun = Math.max(longestRun, change.longestRun);
+        sum.longestRest = Math.max(longestRest, change.longestRest);
         // A commit can remove nodes that were never added, because the file had them already.
         sum.mixedLeaves = Math.max(0, mixedLeaves + change.mixedLeaves);
         sum.leavesOfBuckets = Math.max(0, leavesOfBuckets + change.leavesOfBuckets);
@@ -112,7 +133,16 @@ public final class DeletionCost {
 
     /** How many adjacent pages the copy of a leaf takes, with one that it is merged with. */
     public long pagesToDeleteAKey(boolean followsBbolt) {
-        return longestRun + Math.min(longestRun, followsBbolt ? longestRun : PageNode.LARGE_PAGES);
+        return withSibling(longestRun, followsBbolt);
+    }
+
+    /** The same, if the deleted key has the largest value of its leaf. */
+    public long pagesToDeleteALargestValue(boolean followsBbolt) {
+        return withSibling(longestRest, followsBbolt);
+    }
+
+    private static long withSibling(long pages, boolean followsBbolt) {
+        return pages + (followsBbolt ? pages : Math.min(pages, PageNode.LARGE_PAGES));
     }
 
     /** How many pages the nested buckets take again if all values beside them are deleted. */
