@@ -13,6 +13,7 @@ import dev.plinth.pagestore.file.WritableMapping;
 import dev.plinth.pagestore.format.Meta;
 import dev.plinth.pagestore.freelist.ArrayFreelist;
 import dev.plinth.pagestore.freelist.BitmapFreelist;
+import dev.plinth.pagestore.freelist.DeletionReserve;
 import dev.plinth.pagestore.freelist.FreePages;
 import dev.plinth.pagestore.freelist.Freelist;
 import dev.plinth.pagestore.options.Durability;

@@ -1,10 +1,9 @@
-package dev.plinth.pagestore;
+package dev.plinth.pagestore.freelist;
 
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.file.PageFile;
 import dev.plinth.pagestore.format.FreelistPage;
 import dev.plinth.pagestore.format.Meta;
-import dev.plinth.pagestore.freelist.Freelist;
 import dev.plinth.pagestore.tree.DeletionCost;
 import java.io.IOException;
 
@@ -12,7 +11,7 @@ import java.io.IOException;
  * Makes room for a commit, and makes one that adds data leave room for a later deletion, which
  * needs new pages before it frees old ones. Owned by the writer.
  */
-final class DeletionReserve {
+public final class DeletionReserve {
     /** The pages on the paths to a few keys, and their neighbours. */
     private static final long PAGES_FOR_PATHS = 32;
 
@@ -37,7 +36,7 @@ final class DeletionReserve {
     /** At which size to ask next whether space is short. */
     private long nextCheckPages;
 
-    DeletionReserve(
+    public DeletionReserve(
             PageFile pageFile, long maxSizeBytes, boolean persistsFreelist, boolean followsBbolt) {
         this.pageFile = pageFile;
         this.maxSizeBytes = maxSizeBytes;
@@ -53,7 +52,7 @@ final class DeletionReserve {
      * @param addedPages how many more pages the trees have than before
      * @param change the nodes that the commit adds and removes
      */
-    void makeRoom(
+    public void makeRoom(
             Meta base,
             long end,
             boolean hasPuts,
@@ -78,7 +77,7 @@ final class DeletionReserve {
     }
 
     /** Call this once the pages are written, because a refused value must not raise the reserve. */
-    void onWritten(DeletionCost change) {
+    public void onWritten(DeletionCost change) {
         cost = cost.plus(change);
     }
 

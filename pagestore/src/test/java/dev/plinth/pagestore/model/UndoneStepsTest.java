@@ -1,8 +1,11 @@
-package dev.plinth.pagestore;
+package dev.plinth.pagestore.model;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.plinth.pagestore.Database;
+import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.Transaction;
 import dev.plinth.pagestore.check.CheckOptions;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.FreelistKind;
