@@ -538,8 +538,8 @@ public final class WriteTransaction extends Transaction {
         }
 
         @Override
-        public void onFilled(MemorySegment bytes, long offset, long pages) {
-            change.addRun(bytes, offset, pages);
+        public void onFilled(MemorySegment bytes, long offset, long pages, boolean hasNewBuckets) {
+            change.addRun(bytes, offset, pages, hasNewBuckets);
         }
 
         @Override

@@ -26,6 +26,7 @@ public final class DeletionCost {
 
     private long mixedLeaves;
     private long leavesOfBuckets;
+    private boolean hasSeenBuckets;
 
     /** The most that the copies of all mixed leaves take without their values. */
     private long mixedBytes;
@@ -43,7 +44,7 @@ public final class DeletionCost {
         // The limit ends the walk through a damaged file whose pages form a cycle.
         for (long left = pages.highWaterMark(); left > 0 && !waiting.isEmpty(); left--) {
             long offset = pages.locate(waiting.pop());
-            cost.addRun(map, offset, pages.runLength(offset));
+            cost.addRun(map, offset, pages.runLength(offset), /* hasNewBuckets= */ true);
             boolean isLeaf = PageHeader.isLeaf(map, offset);
             for (int i = 0; i < PageHeader.count(map, offset) && waiting.size() < left; i++) {
                 long child =
@@ -66,8 +67,12 @@ public final class DeletionCost {
                 : 0;
     }
 
-    /** Adds a node that takes this many pages. */
-    public void addRun(MemorySegment bytes, long offset, long pages) {
+    /**
+     * Adds a node that takes this many pages.
+     *
+     * @param hasNewBuckets whether it may have buckets that were in none of the removed nodes
+     */
+    public void addRun(MemorySegment bytes, long offset, long pages, boolean hasNewBuckets) {
         // A large value in a leaf of its own is never copied; see Rebalance.
         boolean isShared = PageHeader.count(bytes, offset) > 1;
         long run = isShared ? pages : Math.min(pages, PageNode.LARGE_PAGES);
@@ -77,7 +82,9 @@ public final class DeletionCost {
                         : run;
         longestRun = Math.max(longestRun, run);
         longestRest = Math.max(longestRest, rest);
-        countBuckets(bytes, offset, pages, /* sign= */ 1);
+        if (hasNewBuckets || hasSeenBuckets) {
+            countBuckets(bytes, offset, pages, /* sign= */ 1);
+        }
     }
 
     private long pagesOfLargestElement(MemorySegment bytes, long offset) {
@@ -111,6 +118,7 @@ public final class DeletionCost {
                 bucketBytes += Elements.SIZE + Elements.dataBytes(/* leaf= */ true, bytes, element);
             }
         }
+        hasSeenBuckets |= buckets > 0;
         if (buckets > 0 && buckets < count) {
             mixedLeaves += sign;
             mixedBytes += sign * Math.min(runBytes, PAGE_BYTES_PER_USED_BYTE_MAX * bucketBytes);

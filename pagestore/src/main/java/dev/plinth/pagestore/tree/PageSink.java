@@ -20,8 +20,8 @@ public interface PageSink {
     /** Offset of that run in {@link #buffer}. */
     long bufferOffset();
 
-    /** Says that this run now has its content. */
-    void onFilled(MemorySegment bytes, long offset, long pages);
+    /** Says that this run now has its content, as for {@link DeletionCost#addRun}. */
+    void onFilled(MemorySegment bytes, long offset, long pages, boolean hasNewBuckets);
 
     /**
      * Marks a run of pages of the committed state as free in the state that this commit creates.

@@ -228,7 +228,7 @@ final class Spill {
         long page = sink.allocate(1);
         MemorySegment buffer = sink.buffer();
         node.copy(buffer, sink.bufferOffset(), page);
-        sink.onFilled(buffer, sink.bufferOffset(), /* pages= */ 1);
+        sink.onFilled(buffer, sink.bufferOffset(), /* pages= */ 1, /* hasNewBuckets= */ false);
         space.counters.spills++;
         return page;
     }
@@ -251,7 +251,7 @@ final class Spill {
         long written = node.write(buffer, offset, from, to, page, runLength - 1);
         Check.that(written == bytes, "a page has %d bytes instead of %d", written, bytes);
         buffer.asSlice(offset + bytes, runLength * pageSize - bytes).fill((byte) 0);
-        sink.onFilled(buffer, offset, runLength);
+        sink.onFilled(buffer, offset, runLength, !tree.openChildren().isEmpty());
         space.counters.spills++;
         return page;
     }
