@@ -77,7 +77,7 @@ final class Rebalance {
 
     private void collapseRoot(PageNode node) {
         if (!node.isLeaf() && node.count() == 1) {
-            if (!tryReadChild(node, 0)) {
+            if (!tryReadChild(tree, node, 0)) {
                 return;
             }
             PageNode child = node.readChild(0);
@@ -89,7 +89,7 @@ final class Rebalance {
     private void mergeWithSibling(PageNode parent, PageNode node) {
         int index = parent.indexOf(node);
         int leftIndex = index == 0 ? 0 : index - 1;
-        if (!tryReadChild(parent, index == 0 ? 1 : leftIndex)) {
+        if (!tryReadChild(tree, parent, index == 0 ? 1 : leftIndex)) {
             return;
         }
         PageNode left = parent.readChild(leftIndex);
@@ -106,7 +106,7 @@ final class Rebalance {
      * because a small node is harmless and no reason to fail the commit. If the file has no
      * checksums, damage makes this method throw instead.
      */
-    private boolean tryReadChild(PageNode parent, int index) {
+    static boolean tryReadChild(BucketTree tree, PageNode parent, int index) {
         try {
             if (!tree.space().followsBbolt && parent.isLargeUnloadedLeaf(index)) {
                 return false;

@@ -125,11 +125,17 @@ final class Spill {
         // If the transaction has appended a key after all others, the last node of each level is a
         // "growing end", where further appends are likely. Split divides such nodes differently.
         boolean isGrowingEnd = tree.hasGrownAtEnd();
-        if (!root.isLeaf() && root.count() == 1 && root.childNode(0) == null) {
-            freeOldPage(root); // its only child was not worth a copy, and takes its place
-            return root.childPage(0);
-        }
         PageNode top = root;
+        // Rebalance leaves a root with one child if that was not worth a copy. A change of a nested
+        // bucket may have loaded the child since.
+        while (!top.isLeaf() && top.count() == 1) {
+            PageNode child = top.childNode(0);
+            freeOldPage(top);
+            if (child == null) {
+                return top.childPage(0);
+            }
+            top = child;
+        }
         while (true) {
             spillChildren(top, isGrowingEnd);
             if (top.isCopyable()) {
@@ -204,7 +210,7 @@ final class Spill {
     private boolean moveToNextLeaf(PageNode parent, int index, PageNode leaf, int from) {
         if (index + 1 == parent.count()
                 || leaf.serializedBytes(from, leaf.count()) >= tree.pageSize()
-                || parent.isLargeUnloadedLeaf(index + 1)) {
+                || !Rebalance.tryReadChild(tree, parent, index + 1)) {
             return false;
         }
         PageNode next = parent.readChild(index + 1);
