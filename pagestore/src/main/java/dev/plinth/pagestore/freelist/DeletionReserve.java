@@ -23,6 +23,11 @@ public final class DeletionReserve {
 
     private static final long GUESSED_BYTES = 32 << 20;
 
+    // The cost of clearing is a sum over all buckets, although a transaction clears only one. With
+    // many small buckets, it would be as large as the data.
+    private static final long FILE_PAGES_PER_PAGE_TO_CLEAR = 16;
+    private static final long BYTES_TO_CLEAR_IN_SMALL_FILE = 1 << 20;
+
     private final PageFile pageFile;
     private final long maxSizeBytes;
     private final boolean persistsFreelist;
@@ -71,7 +76,7 @@ public final class DeletionReserve {
             }
             pageFile.growTo(
                     end, addsData ? pages(end, next) : 0, pages(base.highWaterMark(), cost));
-        } else if (addsData && (addedPages > 0 || pagesForCopies(next) > pagesForCopies(cost))) {
+        } else if (addsData && (addedPages > 0 || pagesForCopies(end, next) > pagesForCopies(end, cost))) {
             keepAmongFreePages(end, next, freelist);
         }
     }
@@ -128,7 +133,7 @@ public final class DeletionReserve {
         long forKey = content.pagesToDeleteALargestValue(followsBbolt);
         // A tiny file has short paths, and must not consist of its reserve.
         long forPaths = Math.min(pagesForPaths(end), maxSizeBytes / pageFile.pageSize() / 16);
-        requireRoomFor(end + forPaths + forKey + content.pagesToClear() + guessedPages);
+        requireRoomFor(end + forPaths + forKey + pagesToClear(end, content) + guessedPages);
     }
 
     private void requireRoomFor(long pages) {
@@ -139,7 +144,7 @@ public final class DeletionReserve {
 
     /** How many new pages it may take to delete a few keys, or to clear or delete any bucket. */
     private long pages(long highWaterMark, DeletionCost content) {
-        return pagesForPaths(highWaterMark) + pagesForCopies(content);
+        return pagesForPaths(highWaterMark) + pagesForCopies(highWaterMark, content);
     }
 
     private long pagesForPaths(long highWaterMark) {
@@ -151,7 +156,17 @@ public final class DeletionReserve {
         return list + Math.min(highWaterMark, PAGES_FOR_PATHS);
     }
 
-    private long pagesForCopies(DeletionCost content) {
-        return content.pagesToDeleteAKey(followsBbolt) + content.pagesToClear() + guessedPages;
+    private long pagesForCopies(long highWaterMark, DeletionCost content) {
+        return content.pagesToDeleteAKey(followsBbolt)
+                + pagesToClear(highWaterMark, content)
+                + guessedPages;
+    }
+
+    private long pagesToClear(long highWaterMark, DeletionCost content) {
+        return Math.min(
+                content.pagesToClear(),
+                Math.max(
+                        highWaterMark / FILE_PAGES_PER_PAGE_TO_CLEAR,
+                        BYTES_TO_CLEAR_IN_SMALL_FILE / pageFile.pageSize()));
     }
 }

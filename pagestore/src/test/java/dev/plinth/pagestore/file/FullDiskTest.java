@@ -226,6 +226,24 @@ class FullDiskTest {
         }
     }
 
+    @Test
+    void manySmallBucketsWithNestedOnesMayFillMostOfTheMaximumSize() {
+        long maximum = 16 << 20;
+        try (Database database = create(Options.defaults().withMaxSizeBytes(maximum))) {
+            for (int first = 0; first < 3400; first += 100) {
+                int from = first;
+                database.update(write -> {
+                    for (int i = from; i < from + 100; i++) {
+                        Bucket user = write.createBucket(Codec.INT.encode(i));
+                        user.put(new byte[] {0}, new byte[100]);
+                        user.createBucket(OTHER).put(OTHER, new byte[900]);
+                    }
+                });
+            }
+            assertThat(database.stats().sizeBytes()).isGreaterThan(maximum * 3 / 4);
+        }
+    }
+
     /** With a fill level, large values share their leaves, as in the files of bbolt. */
     @ParameterizedTest
     @CsvSource({"false, false", "false, true", "true, false", "true, true"})
