@@ -211,7 +211,7 @@ public final class Doctor {
                                 Severity.WARNING,
                                 "members",
                                 name + " was added, but has never started",
-                                "Start it, or remove it with plinth ctl member remove."));
+                                "Start it, or remove it with plinth ctl member remove. If it runs, its log says why the others refuse it."));
             } else {
                 findings.add(
                         cannotExamineWarning(

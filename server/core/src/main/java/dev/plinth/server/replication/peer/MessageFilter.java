@@ -14,12 +14,19 @@ import java.util.function.Supplier;
  * transport whether to keep out members that run older software or have another log. Any thread.
  */
 public final class MessageFilter {
+    /** A refused member dials again many times a second, for as long as it runs. */
+    static final int REFUSALS_PER_WARNING = 600;
+
     private final long localId;
     private final Log log;
     private final PeerPrograms programs = new PeerPrograms();
     private volatile Set<Long> removed = Set.of();
     private volatile BooleanSupplier refusesOlder = () -> false;
     private volatile Supplier<Origin> localOrigin = () -> Origin.NONE;
+
+    // Guarded by this.
+    private Origin lastRefusedOrigin = Origin.NONE;
+    private long refusals;
 
     public MessageFilter(long localId, Log log) {
         this.localId = localId;
@@ -56,13 +63,23 @@ public final class MessageFilter {
         localOrigin = origin;
     }
 
-    /** Whether a member is kept out because it has another log. Logs a warning if so. */
+    /** Whether a member is kept out because it has another log. Warns from time to time. */
     public boolean refusesOrigin(long memberId, Origin origin) {
         Origin local = localOrigin.get();
         // A member that a forced start has removed must learn that, so that it stops.
         if (!local.conflictsWith(origin)
                 || (isRemoved(memberId) && !local.beganOtherwiseThan(origin))) {
             return false;
+        }
+        warnOfOrigin(memberId, origin, local);
+        return true;
+    }
+
+    private synchronized void warnOfOrigin(long memberId, Origin origin, Origin local) {
+        refusals = origin.equals(lastRefusedOrigin) ? refusals + 1 : 0;
+        lastRefusedOrigin = origin;
+        if (refusals % REFUSALS_PER_WARNING != 0) {
+            return;
         }
         log.warn(
                 "refusing a member whose data has another origin",
@@ -76,7 +93,6 @@ public final class MessageFilter {
                 "one of the two has an old directory, was restored from another state, or was not"
                         + " restored. Keep the members with the data that you want, and restore"
                         + " or replace the others");
-        return true;
     }
 
     /** Whether raft may see a message. Logs a warning if not. */

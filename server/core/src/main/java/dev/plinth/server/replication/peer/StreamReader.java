@@ -87,6 +87,7 @@ final class StreamReader {
     private volatile @Nullable Channel channel;
     private volatile boolean isAccepted;
     private volatile boolean isStopped;
+    private long originRefusals;
     private long lastDialNanos;
 
     /**
@@ -477,6 +478,10 @@ final class StreamReader {
                 case 412 -> {
                     // Another member may have taken over this address.
                     urls.failed(url);
+                    if (text.equals(PeerHeaders.ORIGIN_MISMATCH)
+                            && originRefusals++ % MessageFilter.REFUSALS_PER_WARNING != 0) {
+                        return;
+                    }
                     log.warn(
                             "request sent was ignored by remote peer",
                             "remote-peer-id",
