@@ -13,9 +13,11 @@ import dev.plinth.server.x509.RevocationList;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.handler.ssl.NotSslRecordException;
 import io.netty.handler.ssl.SniCompletionEvent;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import io.netty.handler.ssl.SslHandshakeTimeoutException;
 import io.netty.util.AttributeKey;
 import io.netty.util.ReferenceCountUtil;
 import java.io.IOException;
@@ -203,8 +205,8 @@ final class PostHandshakeCheck extends ChannelInboundHandlerAdapter {
     private void reject(ChannelHandlerContext ctx, Throwable cause) {
         isRejected = true;
         dropBufferedData();
-        if (!getsJdkEngineNextTime && !isEndOfInput(cause)) {
-            rules.counts().recordFailure(HandshakeErrors.ofHandshake(cause));
+        if (!isEndOfInput(cause) && !isWithoutTls(cause)) {
+            rules.counts().recordFailure(HandshakeErrors.ofHandshake(cause), getsJdkEngineNextTime);
         }
         if (isEndOfInput(cause)) {
             rules.log()
@@ -234,6 +236,15 @@ final class PostHandshakeCheck extends ChannelInboundHandlerAdapter {
     /** Whether the client has merely disconnected, as health checks of load balancers do. */
     private static boolean isEndOfInput(Throwable cause) {
         return cause instanceof IOException && !(cause instanceof SSLException);
+    }
+
+    /**
+     * Whether the client speaks another protocol or is silent. Such a failure says nothing about
+     * the settings for TLS.
+     */
+    private static boolean isWithoutTls(Throwable cause) {
+        return cause instanceof NotSslRecordException
+                || cause instanceof SslHandshakeTimeoutException;
     }
 
     @Override

@@ -15,6 +15,7 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.embedded.EmbeddedChannel;
+import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import java.io.ByteArrayOutputStream;
 import java.net.InetAddress;
@@ -27,6 +28,8 @@ import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -44,6 +47,11 @@ class PostHandshakeCheckTest {
                 ctx.channel().config().setAutoRead(false);
             }
         }
+    }
+
+    private static final class IgnoresExceptions extends ChannelInboundHandlerAdapter {
+        @Override
+        public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {}
     }
 
     /** A connection from an address that the client's certificate contains. */
@@ -131,12 +139,46 @@ class PostHandshakeCheckTest {
         }
         assertThat(lines.toString(UTF_8).lines().filter(line -> line.contains("rejected conn")))
                 .hasSize(103);
+        assertThat(tls.handshakes()).isEqualTo(HandshakeCounts.Snapshot.NONE);
+    }
+
+    @Test
+    void clientThatRejectsTheServersCertificateCountsFromItsFirstAttempt() throws Exception {
+        TlsSettings settings = settings("127.0.0.1");
+        InstantSource clock = InstantSource.system();
+        ServerTls tls =
+                ServerTls.open(
+                        settings, "peer", List.of(), Runnable::run, clock, QuietLog.create());
+        for (boolean isFirst : List.of(true, false)) {
+            EmbeddedChannel server = new FromLoopback();
+            EmbeddedChannel client = new EmbeddedChannel();
+            tls.addTlsHandlers(server);
+            // The client trusts only the JDK's authorities.
+            SSLEngine engine = SSLContext.getDefault().createSSLEngine();
+            engine.setUseClientMode(true);
+            client.pipeline().addLast(new IgnoresExceptions());
+            client.pipeline().addFirst(new SslHandler(engine));
+            for (int i = 0; i < 10 && server.isOpen(); i++) {
+                pass(server, client);
+                pass(client, server);
+            }
+            assertThat(tls.handshakes().lastFailure())
+                    .isNotNull()
+                    .extracting(HandshakeCounts.Failure::isTentative)
+                    .isEqualTo(isFirst);
+            client.finishAndReleaseAll();
+            server.finishAndReleaseAll();
+        }
     }
 
     private static void pass(EmbeddedChannel from, EmbeddedChannel to) {
         from.runPendingTasks();
         for (ByteBuf sent = from.readOutbound(); sent != null; sent = from.readOutbound()) {
-            to.writeInbound(sent);
+            if (to.isOpen()) {
+                to.writeInbound(sent);
+            } else {
+                sent.release();
+            }
         }
     }
 

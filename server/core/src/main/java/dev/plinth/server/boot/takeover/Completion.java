@@ -1,5 +1,6 @@
 package dev.plinth.server.boot.takeover;
 
+import dev.plinth.server.tls.HandshakeCounts;
 import dev.plinth.text.GoDuration;
 import java.util.Map;
 import java.util.Set;
@@ -19,6 +20,9 @@ final class Completion {
 
     /** etcd's clients connect again at once. */
     private static final long RECONNECT_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** After a failed handshake, gRPC's clients try again in about a second. */
+    private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     /** How long a keyspace may report a trouble that its start then overcomes. */
     private static final long TROUBLE_NANOS = TimeUnit.SECONDS.toNanos(2);
@@ -46,6 +50,7 @@ final class Completion {
     private final long switchedAt;
     private final long startedAt;
     private @Nullable Long servingSince;
+    private @Nullable Long tlsFailureSince;
     private @Nullable Long troubleSince;
 
     /**
@@ -73,12 +78,9 @@ final class Completion {
             if (now - servingSince < RECONNECT_NANOS) {
                 return WAIT;
             }
-            if (state.tlsClients().lastFailure() != null) {
-                return new Verdict.Failed(
-                        "the TLS handshake of every client fails ("
-                                + state.tlsClients().lastFailure()
-                                + "); check the flags for client TLS. To shut these clients out,"
-                                + " restart the member instead");
+            HandshakeCounts.Failure failure = state.tlsClients().lastFailure();
+            if (failure != null) {
+                return judgeTlsFailure(failure, now);
             }
         }
         Set<String> excused = old.troubledKeyspaces();
@@ -97,6 +99,23 @@ final class Completion {
                                 + (hasLeader ? "does not serve" : "has no leader")
                                 + " after "
                                 + GoDuration.format(limitNanos));
+    }
+
+    /**
+     * If the client does not try again after a tentative failure, the take-over fails, because
+     * nothing shows that any client can connect.
+     */
+    private Verdict judgeTlsFailure(HandshakeCounts.Failure failure, long now) {
+        if (tlsFailureSince == null) {
+            tlsFailureSince = now;
+        }
+        return failure.isTentative() && now - tlsFailureSince < RETRY_NANOS
+                ? WAIT
+                : new Verdict.Failed(
+                        "the TLS handshake of every client fails ("
+                                + failure.reason()
+                                + "); check the flags for client TLS. To shut these clients out,"
+                                + " restart the member instead");
     }
 
     private Verdict judgeKeyspaces(ServingState state, Set<String> excused, long now) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.boot.extension.StoreStates;
 import dev.plinth.server.boot.takeover.Completion.Verdict;
+import dev.plinth.server.tls.HandshakeCounts.Failure;
 import dev.plinth.server.tls.HandshakeCounts.Snapshot;
 import java.io.IOException;
 import java.util.Map;
@@ -39,15 +40,32 @@ class CompletionTest {
     @Test
     void takeOverFailsOnlyIfEveryTlsClientIsRefused() {
         Served old = new Served(true, true, Set.of());
-        ServingState refusing = serving(new Snapshot(0, 0, "unknown authority"));
+        Failure failure = new Failure("unknown authority", /* isTentative= */ false);
+        ServingState refusing = serving(new Snapshot(0, 0, failure));
         Completion completion = after(old);
         assertThat(completion.judge(refusing, seconds(3))).isEqualTo(WAIT);
         assertFailure(completion.judge(refusing, seconds(4)), "unknown authority");
         assertThat(completion.judge(serving(Snapshot.NONE), seconds(4))).isEqualTo(COMPLETE);
-        assertThat(after(old).judge(serving(new Snapshot(1, 1, "unknown authority")), 0))
-                .isEqualTo(COMPLETE);
+        assertThat(after(old).judge(serving(new Snapshot(1, 1, failure)), 0)).isEqualTo(COMPLETE);
         // The old process has refused this client too.
         assertThat(after(new Served(true, false, Set.of())).judge(refusing, 0)).isEqualTo(COMPLETE);
+    }
+
+    @Test
+    void nextAttemptDecidesAfterATentativeFailure() {
+        Failure first = new Failure("bad certificate", /* isTentative= */ true);
+        Failure second = new Failure("bad certificate", /* isTentative= */ false);
+        ServingState inDoubt = serving(new Snapshot(0, 0, first));
+        Completion completion = after(new Served(true, true, Set.of()));
+        assertThat(completion.judge(inDoubt, 0)).isEqualTo(WAIT);
+        assertThat(completion.judge(inDoubt, seconds(1))).isEqualTo(WAIT);
+        assertThat(completion.judge(serving(new Snapshot(1, 1, first)), seconds(2)))
+                .isEqualTo(COMPLETE);
+        assertFailure(
+                completion.judge(serving(new Snapshot(0, 0, second)), seconds(2)),
+                "bad certificate");
+        assertThat(completion.judge(inDoubt, seconds(3))).isEqualTo(WAIT);
+        assertFailure(completion.judge(inDoubt, seconds(4)), "bad certificate");
     }
 
     @Test
