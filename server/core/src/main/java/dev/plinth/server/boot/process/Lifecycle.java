@@ -9,6 +9,7 @@ import dev.plinth.server.lifecycle.WarmUpState;
 import dev.plinth.server.observability.Log;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -46,6 +47,7 @@ public final class Lifecycle {
     private final Thread startupSignalHook = new Thread(this::exitIfSignalled, "signal at start");
 
     private volatile Runnable beforeHalt = () -> {};
+    private volatile BooleanSupplier onSignal = () -> false;
     private volatile int exitStatus;
     private volatile boolean isRestartRequested;
     private volatile boolean isRestartForRepair;
@@ -104,6 +106,14 @@ public final class Lifecycle {
     }
 
     /**
+     * Sets what a standalone server does first after a signal. It must not block. If it returns
+     * true, the process ends at once, without closing the member.
+     */
+    public void setOnSignal(BooleanSupplier step) {
+        onSignal = step;
+    }
+
+    /**
      * Completes when the member's loops run. Its value says whether the member is the only voter.
      */
     public CompletableFuture<Boolean> running() {
@@ -146,6 +156,7 @@ public final class Lifecycle {
     private void exitIfSignalled() {
         ShutdownSignal signal = ShutdownSignal.received();
         if (signal != ShutdownSignal.NONE) {
+            boolean _ = onSignal.getAsBoolean();
             ProcessExit.bySignal(log, signal);
         }
     }
@@ -158,9 +169,12 @@ public final class Lifecycle {
         Thread hook =
                 new Thread(
                         () -> {
+                            boolean endsAtOnce = onSignal.getAsBoolean();
                             ShutdownSignal signal = ShutdownSignal.received();
                             log.info("received signal; shutting down", "signal", signal.logName());
-                            parts.close();
+                            if (!endsAtOnce) {
+                                parts.close();
+                            }
                             if (ProcessHandle.current().pid() == 1) {
                                 // The kernel does not let a signal end PID 1, the first process of
                                 // a container.

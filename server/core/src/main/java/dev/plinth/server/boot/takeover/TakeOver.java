@@ -24,6 +24,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -108,6 +109,12 @@ public final class TakeOver {
 
     /** The old process, from when it is told to stop until this member has started. */
     private @Nullable Predecessor replaced;
+
+    /**
+     * The old process, from when this member has started until the outcome is decided. The thread
+     * that takes it out decides, so that a take-over never completes after a signal.
+     */
+    private final AtomicReference<@Nullable Predecessor> undecided = new AtomicReference<>();
 
     /** Null until the old process has closed its files. */
     private @Nullable ClosedFiles closedFiles;
@@ -450,7 +457,9 @@ public final class TakeOver {
     public void memberStarted(Supplier<ServingState> state, Lifecycle lifecycle) {
         Predecessor old = replaced;
         replaced = null;
+        lifecycle.setOnSignal(this::abandon);
         if (old != null) {
+            undecided.set(old);
             Thread.ofPlatform()
                     .daemon()
                     .name("take-over")
@@ -466,7 +475,7 @@ public final class TakeOver {
                         switchNanos,
                         clock.monotonicNanos());
         // If the member stops by itself, the old process notices the end of this one.
-        while (!lifecycle.stopped().isDone()) {
+        while (!lifecycle.stopped().isDone() && undecided.get() != null) {
             switch (completion.judge(state.get(), clock.monotonicNanos())) {
                 case Completion.Verdict.Wait _ -> Polling.pause();
                 case Completion.Verdict.Complete _ -> {
@@ -481,8 +490,28 @@ public final class TakeOver {
         }
     }
 
+    /**
+     * Keeps the take-over from completing. Returns whether the old process goes on. This one must
+     * then end at once, as in {@link #fail}.
+     */
+    private boolean abandon() {
+        Predecessor old = undecided.getAndSet(null);
+        if (old == null || !canGoOn(old)) {
+            return false;
+        }
+        log.warn("take-over: abandoned after a signal; the old process goes on");
+        return true;
+    }
+
+    private static boolean canGoOn(Predecessor old) {
+        return old.connection() != null && !old.process().isKnownToBeEnding();
+    }
+
     private void fail(Predecessor old, String reason, Lifecycle lifecycle) {
-        if (old.connection() != null && !old.process().isKnownToBeEnding()) {
+        if (undecided.getAndSet(null) == null) {
+            return;
+        }
+        if (canGoOn(old)) {
             log.fatal("take-over: failed; the old process goes on", "error", reason);
             // An orderly stop would take longer, and remove the files of Unix sockets.
             lifecycle.halt();
@@ -496,6 +525,9 @@ public final class TakeOver {
     private void complete(Predecessor old) {
         long tookNanos = clock.monotonicNanos() - switchNanos;
         reachStep("started", old.process());
+        if (undecided.getAndSet(null) == null) {
+            return;
+        }
         TakeOverConnection connection = old.connection();
         try (old) {
             if (connection != null) {

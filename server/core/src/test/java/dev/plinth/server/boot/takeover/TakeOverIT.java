@@ -338,6 +338,24 @@ class TakeOverIT {
         }
     }
 
+    @Test
+    void signalBeforeCompletionLeavesTheOldProcessServingOnAllItsSockets() throws Exception {
+        Path file = dir.resolve("kept.sock");
+        try (ClusterNode node =
+                alone(
+                        ClusterNode.plinth("m", dir),
+                        "--warm-up=false",
+                        "--listen-metrics-urls=unix://" + file)) {
+            try (ServerProcess next = node.startBeside("-Dplinth.take-over.hold=started")) {
+                next.awaitStartLine("take-over: started");
+                var _ = next.stop();
+                assertThat(next.log()).anyMatch(line -> line.contains("take-over: abandoned"));
+            }
+            node.putPatiently(ByteString.copyFromUtf8("key"), ByteString.EMPTY);
+            SocketChannel.open(UnixDomainSocketAddress.of(file)).close();
+        }
+    }
+
     private static void fails(ClusterNode node, String javaOption, String reason, String... flags) {
         try (ServerProcess next = node.startBeside(javaOption, flags)) {
             // A start may take longer than a stop.
