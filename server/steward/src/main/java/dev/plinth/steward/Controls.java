@@ -13,6 +13,11 @@ public interface Controls {
     /** Returns the member's current state. Any thread. */
     LocalState localState();
 
+    /** Whether a take-over can still fail, which would bring back the old process's flags. */
+    default boolean isProvisional() {
+        return false;
+    }
+
     /** Completes with whether a linearizable read has passed. */
     CompletionStage<Boolean> confirmQuorum();
 

@@ -76,6 +76,11 @@ final class MemberControls implements Controls {
     }
 
     @Override
+    public boolean isProvisional() {
+        return member.isProvisional();
+    }
+
+    @Override
     public LocalState localState() {
         Report.Running own = report();
         long now = opened.context().clock().monotonicNanos();

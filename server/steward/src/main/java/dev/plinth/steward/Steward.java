@@ -283,7 +283,8 @@ public final class Steward implements Agent {
                 && !isSurveying
                 && runningChange == null
                 && !isStopping
-                && now >= nextSurveyAt) {
+                && now >= nextSurveyAt
+                && !controls.isProvisional()) {
             Reconciler reconciler = due.getFirst();
             reconcilers.remove(reconciler);
             reconcilers.add(reconciler);

@@ -17,6 +17,11 @@ public interface BackupLeadership {
     /** Whether this member believes that it leads. */
     boolean leads();
 
+    /** Whether a take-over can still fail, which would bring back the old process's flags. */
+    default boolean isProvisional() {
+        return false;
+    }
+
     /** This member's raft term. If it has changed, another member may have led meanwhile. */
     long term();
 

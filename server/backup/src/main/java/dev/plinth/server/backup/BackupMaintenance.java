@@ -138,8 +138,12 @@ final class BackupMaintenance {
             workers = new SessionWorkers(current);
         }
         // If this member's data may be corrupt, the newest copies may be corrupt too, even those
-        // from before the alarm. So keep the older copies.
-        boolean mayExpire = isClockTrusted && !context.leadership().mayHaveCorruptData();
+        // from before the alarm. So keep the older copies. The retention of a provisional member
+        // may never come into force.
+        boolean mayExpire =
+                isClockTrusted
+                        && !context.leadership().mayHaveCorruptData()
+                        && !context.leadership().isProvisional();
         noteFailingWrites();
         boolean hasWorked = expireWithoutWriter(mayExpire);
         hasWorked |= workers != null && !workers.session.isSegmentLost && workers.doWork(mayExpire);

@@ -33,6 +33,11 @@ public record MemberLeadership(OpenedMember opened) implements BackupLeadership 
     }
 
     @Override
+    public boolean isProvisional() {
+        return member().isProvisional();
+    }
+
+    @Override
     public long term() {
         return member().raftTerm();
     }

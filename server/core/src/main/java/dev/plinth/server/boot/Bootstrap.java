@@ -165,7 +165,8 @@ public final class Bootstrap {
                             disk,
                             clock,
                             metrics,
-                            log);
+                            log,
+                            context.isProvisional());
             if (memberContext.config().cluster().forceNewCluster()) {
                 markForcedStart(dir);
             }

@@ -96,6 +96,7 @@ final class DryRunStart {
                         disk,
                         OPTIONS,
                         inherited,
+                        /* isProvisional= */ () -> false,
                         (member, _) -> wal.set(member.wal()),
                         /* onFilesClosed= */ () -> {});
         Lifecycle lifecycle =

@@ -312,7 +312,11 @@ final class ServerProcess {
                             }
                         };
                 StartContext context =
-                        StartContext.ofServer(inherited, onStarted, handOver::filesClosed);
+                        StartContext.ofServer(
+                                inherited,
+                                () -> takeOver != null && takeOver.canOldProcessReturn(),
+                                onStarted,
+                                handOver::filesClosed);
                 RunningParts parts =
                         new CrashLoopGuard(checked, log)
                                 .start(() ->

@@ -146,7 +146,8 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                         disk,
                         originalContext.clock(),
                         originalContext.metrics(),
-                        originalContext.log());
+                        originalContext.log(),
+                        originalContext.isProvisional());
         this.stopThreads = stopThreads;
         this.folders = new ReplicaFolders(mainContext);
         this.warnings = new WarningLimit(mainContext.clock(), mainContext.log());
@@ -388,7 +389,8 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                         lifecycle.disk(),
                         mainContext.clock(),
                         new Metrics(),
-                        lifecycle.log());
+                        lifecycle.log(),
+                        mainContext.isProvisional());
         OpenedStorage engine =
                 new StorageOpener(
                                 config,

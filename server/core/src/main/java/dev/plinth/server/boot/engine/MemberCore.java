@@ -182,6 +182,7 @@ public record MemberCore(
                         new MemoryPlan(heapBytes),
                         logBytesMax,
                         random);
+        consensus.member().setProvisionalWhile(context.isProvisional());
         // A new member replays the log from before its own addition, so it may not be listed yet.
         Long ownId = consensus.member().memberId();
         quota.enforceOnlyAsVoter(

@@ -116,6 +116,9 @@ public final class TakeOver {
      */
     private final AtomicReference<@Nullable Predecessor> undecided = new AtomicReference<>();
 
+    /** The old process while it waits to learn whether this one works; otherwise null. */
+    private volatile @Nullable OtherProcess waiting;
+
     /** Null until the old process has closed its files. */
     private @Nullable ClosedFiles closedFiles;
 
@@ -227,6 +230,12 @@ public final class TakeOver {
         return InheritedState.none(log);
     }
 
+    /** Whether the old process would serve again if this one ended now. Any thread. */
+    public boolean canOldProcessReturn() {
+        OtherProcess old = waiting;
+        return old != null && !old.isKnownToBeEnding();
+    }
+
     /** Whether {@link #run} has found a process that had the member. */
     public boolean hasFoundProcess() {
         return served != null;
@@ -311,6 +320,7 @@ public final class TakeOver {
                 old.close();
             } else {
                 replaced = old;
+                waiting = connection == null ? null : old.process();
             }
             return inherited;
         } catch (IOException | StartException e) {
@@ -517,6 +527,7 @@ public final class TakeOver {
             lifecycle.halt();
         }
         log.error("take-over: failed, and the old process has ended; going on", "error", reason);
+        waiting = null;
         old.close();
         unlockDirectory();
         result.report(TakeOverResult.State.FAILED);
@@ -537,6 +548,7 @@ public final class TakeOver {
         } catch (IOException _) {
             // The old process has ended already.
         }
+        waiting = null;
         unlockDirectory();
         log.info(
                 "take-over: complete",

@@ -51,7 +51,8 @@ public final class SpaceCheck {
     /**
      * Proposes an alarm that this member is out of space, without waiting for it. Does nothing if
      * the alarm is active or already proposed: clients may repeat refused writes as fast as they
-     * can, and each proposal is written to the log of every member.
+     * can, and each proposal is written to the log of every member. A provisional member only
+     * refuses the writes, because the alarm would outlast its quota.
      */
     public void raiseAlarm() {
         if (!isAlarmPending.compareAndSet(false, true)) {
@@ -59,7 +60,7 @@ public final class SpaceCheck {
         }
         // Check this only after setting the flag, because an earlier proposal may just have
         // activated the alarm.
-        if (alarms.isActive(AlarmType.NOSPACE, member.memberId())) {
+        if (alarms.isActive(AlarmType.NOSPACE, member.memberId()) || member.isProvisional()) {
             isAlarmPending.set(false);
             return;
         }

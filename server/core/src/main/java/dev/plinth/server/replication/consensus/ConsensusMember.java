@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -98,6 +99,7 @@ public final class ConsensusMember implements LocalMember {
     private final RemovalShutdown removalShutdown;
     private final LeaderWaits leaderWaits = new LeaderWaits();
     private volatile PeerTransport peers = PeerTransport.NONE;
+    private volatile BooleanSupplier isProvisional = () -> false;
     private volatile boolean hasStoppedDeferring;
     private volatile boolean isStopped;
 
@@ -255,6 +257,23 @@ public final class ConsensusMember implements LocalMember {
     @Override
     public String serverVersion() {
         return identity.version().current().release();
+    }
+
+    /** Sets the source of {@link #isProvisional}. Call this before the member runs. */
+    public void setProvisionalWhile(BooleanSupplier condition) {
+        isProvisional = condition;
+    }
+
+    @Override
+    public boolean isProvisional() {
+        return isProvisional.getAsBoolean();
+    }
+
+    @Override
+    public String versionForLeader() {
+        return isProvisional()
+                ? identity.version().neutralIn(membership.view()).release()
+                : serverVersion();
     }
 
     @Override

@@ -112,7 +112,10 @@ public final class AutoCompaction {
     /** Compacts if necessary. */
     public void compactIfDue() {
         long revision = policy.dueRevision(currentRevision.getAsLong(), clock.monotonicNanos());
-        if (revision <= 0 || isCompacting || member.leaderId() != member.memberId()) {
+        if (revision <= 0
+                || isCompacting
+                || member.leaderId() != member.memberId()
+                || member.isProvisional()) {
             return;
         }
         isCompacting = true;

@@ -50,6 +50,11 @@ public final class RootUserBootstrap {
         this.log = log;
     }
 
+    /** Whether {@link #ensureAuthEnabled} would change anything. */
+    public boolean isDue() {
+        return password != null && !auth.isEnabled();
+    }
+
     /**
      * Unless authentication is on, gives root the password and switches it on. Call this when the
      * member has caught up. Blocks.

@@ -77,6 +77,23 @@ public interface LocalMember {
     /** The version that this member announces, such as {@code 3.7.1}. */
     String serverVersion();
 
+    /**
+     * Whether this process has not completed its take-over, so that the old one may return with its
+     * own flags. Until then, the member must do nothing because of its flags that outlasts it. Too
+     * slow for the path of every call.
+     */
+    default boolean isProvisional() {
+        return false;
+    }
+
+    /**
+     * The version from which a leader decides the cluster version. That is {@link #serverVersion},
+     * except that a provisional member gives the version that changes nothing.
+     */
+    default String versionForLeader() {
+        return serverVersion();
+    }
+
     /** Whether the member announces this version. Too slow for the path of every call. */
     default boolean runsAs(CompatVersion version) {
         return serverVersion().startsWith(version.majorMinor() + ".");

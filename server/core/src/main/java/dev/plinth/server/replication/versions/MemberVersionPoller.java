@@ -112,7 +112,7 @@ public final class MemberVersionPoller {
             for (ClusterMember other : member.members()) {
                 String release =
                         other.id() == member.memberId()
-                                ? member.serverVersion()
+                                ? member.versionForLeader()
                                 : client.fetchVersion(other);
                 if (release == null || !Versions.isRelease(release)) {
                     isComplete = false;

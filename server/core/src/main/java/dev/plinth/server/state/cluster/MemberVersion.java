@@ -70,6 +70,15 @@ public final class MemberVersion {
         }
     }
 
+    /**
+     * The version that neither raises the version of this cluster nor ends its downgrade; {@link
+     * #current} if the cluster has no version yet.
+     */
+    public CompatVersion neutralIn(ClusterView view) {
+        CompatVersion found = versionFor(view);
+        return found == null ? current() : found;
+    }
+
     /** The highest cluster version that this member would follow. */
     public CompatVersion highest() {
         return highest;

@@ -83,7 +83,7 @@ public final class MemberEndpoints implements PeerRouter.Endpoint {
         String cluster = member.clusterVersion();
         String storage = member.storageVersion();
         StringBuilder json = new StringBuilder("{\"etcdserver\":\"");
-        json.append(member.serverVersion());
+        json.append(member.versionForLeader());
         json.append("\",\"etcdcluster\":\"").append(cluster == null ? "not_decided" : cluster);
         // In 3.5, this response has no storage version.
         if (!member.runsAs(CompatVersion.V3_5)) {
