@@ -78,6 +78,24 @@ class SocketFlagsTest {
                 .hasMessage("listen tcp localhost:" + port + ": bind: address already in use");
     }
 
+    @Test
+    void wildcardOverlapsEveryHostOnItsPort() throws Exception {
+        for (String wildcard : List.of("", "0.0.0.0", "[::]")) {
+            for (String host : List.of("127.0.0.1", "localhost", "[::1]", "0.0.0.0", "[::]")) {
+                List<ListenUrl> urls =
+                        ListenUrl.parseList("http://%s:7,http://%s:7".formatted(wildcard, host));
+                for (List<ListenUrl> ordered : List.of(urls, urls.reversed())) {
+                    assertThatThrownBy(() -> ListenAddresses.requireDistinct(ordered))
+                            .hasMessageEndingWith("address already in use");
+                }
+            }
+        }
+        ListenAddresses.requireDistinct(
+                ListenUrl.parseList(
+                        "http://127.0.0.1:7,http://127.0.0.2:7,http://[::1]:7,http://0.0.0.0:8,"
+                                + "http://0.0.0.0:0,http://127.0.0.1:0"));
+    }
+
     /** etcd's listeners always have this option, with or without the flag, because Go sets it. */
     @Test
     void socketReuseAddressAllowsAPortInTimeWait() throws Exception {

@@ -13,10 +13,9 @@ import java.net.SocketAddress;
 import java.net.StandardSocketOptions;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.HashSet;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Set;
 
 /**
  * Helpers for the addresses on which a member listens. They convert listen URLs, check early that
@@ -27,7 +26,7 @@ public final class ListenAddresses {
 
     /**
      * Binds each address and releases it again, without listening. Unless ports are shared, no two
-     * of the URLs may have the same address.
+     * of the URLs may overlap.
      *
      * @param sharesPorts whether other processes may listen on the same ports
      * @throws StartException naming the first address that cannot be bound
@@ -53,18 +52,31 @@ public final class ListenAddresses {
         }
     }
 
-    /** Throws if two URLs have the same TCP address. */
+    /** Throws if two URLs overlap, so that the kernel would let only one of them listen. */
     public static void requireDistinct(List<ListenUrl> urls) throws StartException {
-        Set<InetSocketAddress> seen = new HashSet<>();
+        List<InetSocketAddress> seen = new ArrayList<>();
         for (ListenUrl url : urls) {
+            if (url.isUnix() || url.port() == 0) {
+                continue;
+            }
             try {
-                if (!url.isUnix() && url.port() != 0 && !seen.add(address(url))) {
+                InetSocketAddress address = address(url);
+                if (seen.stream().anyMatch(other -> overlap(address, other))) {
                     throw new BindException("address already in use");
                 }
+                seen.add(address);
             } catch (IOException e) {
                 throw new StartException(bindErrorMessage(url, e), e);
             }
         }
+    }
+
+    /** As in Go, a listener on either wildcard address has its port for both IPv4 and IPv6. */
+    private static boolean overlap(InetSocketAddress one, InetSocketAddress other) {
+        return one.getPort() == other.getPort()
+                && (one.equals(other)
+                        || one.getAddress().isAnyLocalAddress()
+                        || other.getAddress().isAnyLocalAddress());
     }
 
     /** The socket address of a URL. Its host must be an IP address or {@code localhost}. */
