@@ -54,6 +54,9 @@ final class MemberKeyspaces implements AutoCloseable {
 
     private volatile @Nullable RunningKeyspaces running;
 
+    /** Whether there has been an attempt to open the keyspaces' own ports. */
+    private volatile boolean hasTriedPorts;
+
     /** Guarded by this. */
     private boolean isClosed;
 
@@ -184,19 +187,24 @@ final class MemberKeyspaces implements AutoCloseable {
         return total;
     }
 
-    /** Says which active keyspaces cannot run on this member, and whether others still start. */
+    /** Says which active keyspaces cannot serve on this member, and whether others still start. */
     StoreStates states() {
-        if (running == null) {
+        ClientFrontend frontend = frontend();
+        if (frontend == null) {
             return StoreStates.NONE;
         }
         ControllerState state = controllerState();
         Map<String, String> troubles = new TreeMap<>();
-        boolean areStarting = false;
+        boolean areStarting = !hasTriedPorts;
         for (Keyspace keyspace : state.catalog().keyspaces()) {
             if (keyspace.state() == Keyspace.State.ACTIVE) {
                 String trouble = state.whyNotServing(keyspace.clusterId());
+                int port = keyspace.address().port();
+                String whyClosed = frontend.whyPortIsNotOpen(port);
                 if (trouble != null) {
                     troubles.put(keyspace.name(), trouble);
+                } else if (whyClosed != null) {
+                    troubles.put(keyspace.name(), "port " + port + " is not open: " + whyClosed);
                 } else {
                     areStarting |= state.replica(keyspace.clusterId()) == null;
                 }
@@ -249,6 +257,7 @@ final class MemberKeyspaces implements AutoCloseable {
                             peerEndpoint,
                             membership);
             running = started;
+            var _ = started.frontend().requestReview().thenRun(() -> hasTriedPorts = true);
         }
         return started;
     }
