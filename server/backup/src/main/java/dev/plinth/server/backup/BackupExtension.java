@@ -1,5 +1,6 @@
 package dev.plinth.server.backup;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import dev.plinth.server.backup.archive.Archive;
 import dev.plinth.server.backup.archive.BackupUrl;
 import dev.plinth.server.backup.archive.Failures;
@@ -7,6 +8,7 @@ import dev.plinth.server.backup.archive.FileTarget;
 import dev.plinth.server.backup.archive.KeyFile;
 import dev.plinth.server.backup.archive.Libraries;
 import dev.plinth.server.backup.archive.Target;
+import dev.plinth.server.backup.ownership.KeyRequirement;
 import dev.plinth.server.backup.restore.TenantWarning;
 import dev.plinth.server.boot.engine.MemberContext;
 import dev.plinth.server.boot.extension.KeyspaceHost;
@@ -19,6 +21,8 @@ import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.consensus.Consensus;
+import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.storage.StoredMember;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.file.Path;
@@ -27,6 +31,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -259,16 +265,38 @@ final class BackupExtension implements MemberExtension {
     }
 
     @Override
-    public void checkStrictly(Log log) throws StartException {
+    public void checkStrictly(@Nullable StoredMember stored, Log log) throws StartException {
         OpenedTarget opened = openedTarget;
         if (opened != null && opened.target() instanceof FileTarget folder) {
+            Archive archive = opened.archiveFactory().apply(folder);
+            // A file system on the network may hang.
+            FutureTask<@Nullable String> look =
+                    new FutureTask<>(() -> whyUploadsWouldFail(folder, archive, stored));
+            Thread.ofPlatform().name("backup-check").daemon().start(look);
             try {
-                folder.requireWritable(FOLDER_CHECK_WAIT);
+                String obstacle = Uninterruptibles.getUninterruptibly(look, FOLDER_CHECK_WAIT);
+                if (obstacle != null) {
+                    throw new StartException("--backup-url: " + obstacle);
+                }
             } catch (TimeoutException e) {
                 log.warn("the backup's directory does not respond, so it is not checked");
-            } catch (IOException e) {
-                throw new StartException("--backup-url: " + Failures.text(e), e);
+            } catch (ExecutionException e) {
+                throw new StartException("--backup-url: " + e.getMessage(), e);
             }
+        }
+    }
+
+    private static @Nullable String whyUploadsWouldFail(
+            FileTarget folder, Archive archive, @Nullable StoredMember stored) {
+        try {
+            folder.requireWritable();
+            if (stored != null && archive.keyId().isEmpty()) {
+                String clusterId = MemberIds.text(stored.identity().clusterId());
+                new KeyRequirement().check(archive, clusterId, stored.historyId());
+            }
+            return null;
+        } catch (IOException e) {
+            return Failures.text(e);
         }
     }
 }

@@ -13,6 +13,7 @@ import dev.plinth.server.config.ConfigException;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
+import dev.plinth.server.state.storage.StoredMember;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayList;
 import java.util.List;
@@ -84,9 +85,9 @@ final class Extensions implements MemberExtension {
     }
 
     @Override
-    public void checkStrictly(Log log) throws StartException {
+    public void checkStrictly(@Nullable StoredMember stored, Log log) throws StartException {
         for (MemberExtension each : all) {
-            each.checkStrictly(log);
+            each.checkStrictly(stored, log);
         }
     }
 

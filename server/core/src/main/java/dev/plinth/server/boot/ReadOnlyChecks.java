@@ -2,12 +2,14 @@ package dev.plinth.server.boot;
 
 import dev.plinth.server.boot.formation.NewCluster;
 import dev.plinth.server.boot.process.ListenAddresses;
+import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.config.TlsSettings;
 import dev.plinth.server.files.WriteAccess;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
+import dev.plinth.server.replication.peer.http.PeerUrl;
 import dev.plinth.server.state.storage.DataDir;
 import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.state.storage.StoredMember;
@@ -68,6 +70,47 @@ final class ReadOnlyChecks {
             }
         }
         ListenAddresses.checkBindable(toBind, config.listeners().reusePort());
+    }
+
+    /**
+     * Checks that the member keeps a port at which the others reach it. Without one, it would still
+     * serve through the connections that it opens itself. But as the leader, it would not get the
+     * renewals of leases that the others forward.
+     *
+     * @param usedPorts the ports of the process that has the member now. A peer URL with another
+     *     port may lead to a proxy
+     */
+    void checkPeerPort(StoredMember stored, Set<Integer> usedPorts) throws StartException {
+        List<String> storedUrls = stored.ownPeerUrls();
+        String lostUrl = null;
+        for (String url : storedUrls) {
+            int port = PeerUrl.of(url).port();
+            if (config.listeners().peer().stream().anyMatch(each -> each.port() == port)) {
+                return;
+            }
+            if (usedPorts.contains(port)) {
+                lostUrl = url;
+            }
+        }
+        if (lostUrl == null) {
+            return;
+        }
+        // A member that has data needs no advertised URL, so the default does not show a move.
+        boolean isMoving =
+                ListenUrl.texts(config.cluster().advertisePeer()).stream()
+                        .anyMatch(url ->
+                                !storedUrls.contains(url) && !url.equals(FlagTable.LOCAL_PEER));
+        if (!isMoving && !stored.others().isEmpty()) {
+            throw new StartException(
+                    "the other members reach this one at "
+                            + lostUrl
+                            + ", but --listen-peer-urls lacks that port. To move the member, also"
+                            + " change --initial-advertise-peer-urls and run \"member update\"");
+        }
+        log.warn(
+                "--listen-peer-urls lacks the port of the member's peer URL; change that URL with \"member update\"",
+                "peer-url",
+                lostUrl);
     }
 
     private static void requireNoObstacle(String action, Path file) throws StartException {

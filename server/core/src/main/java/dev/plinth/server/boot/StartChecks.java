@@ -60,14 +60,15 @@ final class StartChecks implements TakeOver.Checks {
         ReadOnlyChecks checks = new ReadOnlyChecks(config, disk, log);
         checks.checkPorts(running == null ? Set.of() : running.ports());
         checks.checkRevocationLists();
-        start.extensions().checkStrictly(log);
         StoredMember stored = checks.checkFiles();
+        start.extensions().checkStrictly(stored, log);
         Served served;
         if (running == null) {
             served = Served.ofOlderProgram(/* hasQuorum= */ false);
         } else if (stored == null) {
             served = running.served(Set.of(), /* peersNeeded= */ 1, clock);
         } else {
+            checks.checkPeerPort(stored, running.ports());
             served =
                     running.served(voterPorts(stored), PeerChecks.otherVotersNeeded(stored), clock);
         }

@@ -28,7 +28,9 @@ import org.jspecify.annotations.Nullable;
 public final class FlagTable {
     private static final Status ACTIVE = new Status.Active();
     private static final String LOCAL_CLIENT = "http://localhost:2379";
-    private static final String LOCAL_PEER = "http://localhost:2380";
+
+    /** The default of the flags with peer URLs. */
+    public static final String LOCAL_PEER = "http://localhost:2380";
 
     private final Map<String, GoFlag> flags = new LinkedHashMap<>();
 

@@ -1,6 +1,5 @@
 package dev.plinth.server.backup.archive;
 
-import com.google.common.util.concurrent.Uninterruptibles;
 import dev.plinth.server.files.WriteAccess;
 import dev.plinth.server.memory.MemoryPlan;
 import java.io.IOException;
@@ -24,9 +23,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeSet;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -112,21 +108,9 @@ public final class FileTarget implements Target {
         this.quota = quota;
     }
 
-    /**
-     * Fails if this process cannot write to the directory, or cannot create it.
-     *
-     * @throws TimeoutException if the file system does not respond in time, as a network's may not
-     */
-    public void requireWritable(Duration timeout) throws IOException, TimeoutException {
-        FutureTask<@Nullable String> look =
-                new FutureTask<>(() -> WriteAccess.obstacleForFolder(root));
-        Thread.ofPlatform().name("backup-check").daemon().start(look);
-        String obstacle;
-        try {
-            obstacle = Uninterruptibles.getUninterruptibly(look, timeout);
-        } catch (ExecutionException e) {
-            throw new IOException(e.getCause());
-        }
+    /** Fails if this process cannot write to the directory, or cannot create it. */
+    public void requireWritable() throws IOException {
+        String obstacle = WriteAccess.obstacleForFolder(root);
         if (obstacle != null) {
             throw new IOException("cannot write to " + root + ": " + obstacle);
         }

@@ -3,6 +3,7 @@ package dev.plinth.server.boot.extension;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
+import dev.plinth.server.state.storage.StoredMember;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -24,8 +25,10 @@ public interface MemberExtension {
     /**
      * Called by {@code --check} and before a take-over. Fails for what an ordinary start only warns
      * of, because the old process may do better. It must change nothing, and must not wait long.
+     *
+     * @param stored what the member's files say; null if there are none, or they cannot be read
      */
-    default void checkStrictly(Log log) throws StartException {}
+    default void checkStrictly(@Nullable StoredMember stored, Log log) throws StartException {}
 
     /**
      * Called before any file is opened. This may block for as long as it takes.

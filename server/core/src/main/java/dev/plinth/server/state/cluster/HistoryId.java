@@ -87,6 +87,12 @@ public record HistoryId(
         return value == null ? null : parse(value);
     }
 
+    /** The history among the rows of the bucket {@code cluster}; null if there is none. */
+    public static @Nullable HistoryId read(Map<String, byte[]> rows) {
+        byte[] value = rows.get(ROW);
+        return value == null ? null : parse(new String(value, UTF_8));
+    }
+
     /** The history once the database has applied all of these entries; null if there is none. */
     public static @Nullable HistoryId after(Backend backend, List<Entry> entries) {
         for (Entry entry : entries.reversed()) {

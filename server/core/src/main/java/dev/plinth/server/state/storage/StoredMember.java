@@ -9,6 +9,7 @@ import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.apply.V2DataGuard;
 import dev.plinth.server.state.cluster.ClusterMember;
+import dev.plinth.server.state.cluster.HistoryId;
 import dev.plinth.server.state.cluster.MemberJson;
 import dev.plinth.walio.LogEntry;
 import dev.plinth.walio.Replay;
@@ -26,8 +27,10 @@ import org.jspecify.annotations.Nullable;
  * process may be using them.
  *
  * @param members the members in the database, which may be a few seconds behind the log
+ * @param historyId the backup's history ID in the database; null if there is none
  */
-public record StoredMember(WalMetadata identity, List<ClusterMember> members) {
+public record StoredMember(
+        WalMetadata identity, List<ClusterMember> members, @Nullable HistoryId historyId) {
     /**
      * Reads the files of a member that has a log, and checks that this program may use them.
      *
@@ -72,7 +75,8 @@ public record StoredMember(WalMetadata identity, List<ClusterMember> members) {
                     WalMetadata.decode(replay.metadata()),
                     buckets.getOrDefault(SchemaBucket.MEMBERS, Map.of()).values().stream()
                             .map(json -> MemberJson.read(json).member())
-                            .toList());
+                            .toList(),
+                    HistoryId.read(buckets.getOrDefault(SchemaBucket.CLUSTER, Map.of())));
         } catch (IllegalArgumentException e) {
             throw new IOException(dir.database() + ": " + e.getMessage(), e);
         }
@@ -81,6 +85,14 @@ public record StoredMember(WalMetadata identity, List<ClusterMember> members) {
     private static @Nullable String text(Map<String, byte[]> rows, String key) {
         byte[] value = rows.get(key);
         return value == null || value.length == 0 ? null : UnlockedDatabase.text(value);
+    }
+
+    /** The URLs at which the other members reach this one. */
+    public List<String> ownPeerUrls() {
+        return members.stream()
+                .filter(each -> each.id() == identity.memberId())
+                .flatMap(each -> each.peerUrls().stream())
+                .toList();
     }
 
     public List<ClusterMember> others() {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import dev.plinth.server.harness.ClusterNode;
 import dev.plinth.server.harness.CommandRun;
+import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.walio.peers.Launcher;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -64,12 +65,52 @@ class CheckIT {
             assertFails(check(node, "--root-password-file=" + absent), absent.toString());
             assertFails(check(node, "--backup-url=file:///dev/null/backup"), "not a directory");
             assertFails(check(node, "--wal-dir=" + dir), "check --wal-dir");
+            String overlapping =
+                    "--listen-client-urls=http://%s,http://%s"
+                            .formatted(
+                                    node.endpoint(),
+                                    node.endpoint().replace(node.host(), "0.0.0.0"));
+            assertFails(check(node, overlapping), "address already in use");
             assertThat(node.revision()).isEqualTo(2);
 
             node.process().stop();
             Map<Path, String> before = files();
             assertThat(check(node).succeeded().stdout()).contains(PASSED);
             assertThat(files()).isEqualTo(before);
+        }
+    }
+
+    @Test
+    void memberMustKeepThePortAtWhichTheOthersReachIt() {
+        try (ClusterNode node = ClusterNode.etcd("m", dir);
+                ClusterNode other = ClusterNode.etcd("other", dir)) {
+            List<ClusterNode> both = List.of(node, other);
+            both.forEach(each -> each.start(ClusterNode.cluster(both), "new", List.of()));
+            both.forEach(each -> each.process().awaitReady());
+            // This commits the list of members to the database.
+            var _ = node.hash(node.revision());
+            String url = "http://127.0.0.1:" + LoopbackPorts.free();
+            String listen = "--listen-peer-urls=" + url;
+
+            assertFails(check(node, listen), "reach this one at " + node.peerUrl());
+            assertThat(check(node, listen + "," + node.peerUrl()).succeeded().stderr())
+                    .doesNotContain("member update");
+            CommandRun moving = check(node, listen, "--initial-advertise-peer-urls=" + url);
+            assertThat(moving.succeeded().stderr()).contains("member update");
+        }
+    }
+
+    @Test
+    void encryptedBackupNeedsAKey() throws IOException {
+        String url = "--backup-url=file://" + dir.resolve("backup");
+        String key = "--backup-key-file=" + Files.writeString(dir.resolve("key"), "ab".repeat(32));
+        try (ClusterNode node = ClusterNode.plinth("m", dir)) {
+            node.start(ClusterNode.cluster(List.of(node)), "new", List.of(url, key));
+            node.process().awaitReady().awaitLine("finished a full copy for the backup");
+
+            assertFails(check(node, url), "has no --backup-key-file");
+            assertThat(check(node, url, key).succeeded().stdout()).contains(PASSED);
+            assertThat(check(node, url + "-plain").succeeded().stdout()).contains(PASSED);
         }
     }
 
