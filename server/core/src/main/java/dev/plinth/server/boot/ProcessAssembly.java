@@ -386,20 +386,16 @@ final class ProcessAssembly {
             ClientPort clients,
             ServiceContext services,
             DiskWatchdog watchdog) {
-        if (rootBootstrap.isDue() && services.state().member().isProvisional()) {
-            // Authentication would stay on if the take-over failed. Nor can it wait, because a
-            // take-over completes only after clients are served.
-            log.fatal(
-                    "take-over: failed; the old process goes on",
-                    "error",
-                    "--root-password-file would switch authentication on; restart the member instead");
-            // An orderly stop would remove the files of Unix sockets.
-            lifecycle.halt();
-            return;
-        }
+        // Authentication would stay on if the take-over failed. Waiting lets in nobody new, because
+        // the old process has served without it.
+        boolean isAuthDeferred = rootBootstrap.isDue() && services.state().member().isProvisional();
         try {
-            // With --root-password-file, this switches authentication on first.
-            rootBootstrap.ensureAuthEnabled();
+            if (isAuthDeferred) {
+                rootBootstrap.enableAuthAfterTakeOver(lifecycle::fail);
+            } else {
+                // With --root-password-file, this switches authentication on first.
+                rootBootstrap.ensureAuthEnabled();
+            }
             clients.serve(services, watchdog, lifecycle::beforeServing);
             lifecycle.markServing(sockets);
         } catch (StartException | RuntimeException | Error e) {

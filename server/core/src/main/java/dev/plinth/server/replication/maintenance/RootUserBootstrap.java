@@ -17,6 +17,8 @@ import dev.plinth.server.state.auth.Passwords;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,6 +34,7 @@ public final class RootUserBootstrap {
     private final AuthStore auth;
     private final Passwords passwords;
     private final @Nullable String password;
+    private final LocalMember member;
     private final Log log;
 
     /**
@@ -47,6 +50,7 @@ public final class RootUserBootstrap {
         this.auth = auth;
         this.passwords = passwords;
         this.password = password;
+        this.member = member;
         this.log = log;
     }
 
@@ -74,6 +78,23 @@ public final class RootUserBootstrap {
                 throw new StartException("cannot switch authentication on: " + e.getMessage(), e);
             }
         }
+    }
+
+    /** Does the same in the background, once the member's take-over is complete. */
+    public void enableAuthAfterTakeOver(Consumer<StartException> onFailure) {
+        CompletableFuture.delayedExecutor(50, TimeUnit.MILLISECONDS, Thread::startVirtualThread)
+                .execute(() -> {
+                    if (member.isProvisional()) {
+                        enableAuthAfterTakeOver(onFailure);
+                        return;
+                    }
+                    try {
+                        ensureAuthEnabled();
+                    } catch (StartException e) {
+                        log.fatal("stopping the member", "error", e.getMessage());
+                        onFailure.accept(e);
+                    }
+                });
     }
 
     private void switchOn(String hash) throws RefusedException {

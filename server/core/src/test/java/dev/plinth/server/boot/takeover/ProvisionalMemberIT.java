@@ -73,15 +73,19 @@ class ProvisionalMemberIT {
     }
 
     @Test
-    void takeOverDoesNotSwitchAuthenticationOn() throws Exception {
+    void onlyACompleteTakeOverSwitchesAuthenticationOn() throws Exception {
         String flag = "--root-password-file=" + Files.writeString(dir.resolve("root"), "secret");
         try (ClusterNode node = ClusterNode.plinth("m", dir)) {
             start(node);
-            try (ServerProcess next = node.startBeside("", flag)) {
-                next.awaitStartLine("would switch authentication on");
-                assertThat(next.awaitExit()).isOne();
+            try (ServerProcess next = node.startBeside("-Dplinth.take-over.hold=started", flag)) {
+                next.awaitStartLine("take-over: started");
+                node.putPatiently(KEY, KEY);
+                next.kill();
             }
             node.putPatiently(KEY, KEY);
+
+            node.takeOver(flag);
+            node.process().awaitLine("switched authentication on");
         }
     }
 
