@@ -152,21 +152,25 @@ class WriteCostTest {
     @Test
     void lastLargeLeafBecomesTheRootAlsoIfItsNestedBucketChanges() {
         try (Database database = open(Options.defaults())) {
-            commit(database, bucket -> {
-                bucket.setFillPercent(0.9);
-                bucket.put(key(0), new byte[10 * PAGE]);
-                bucket.createBucket(key(1));
-                for (int number = 2; number < 6; number++) {
-                    bucket.put(key(number), new byte[500]);
-                }
-            });
-            commit(database, bucket -> {
-                assertThat(bucket.stats().branchPages()).isOne();
-                bucket.createBucketIfMissing(key(1)).put(key(0), new byte[1]);
-                for (int number = 2; number < 6; number++) {
-                    bucket.delete(key(number));
-                }
-            });
+            commit(
+                    database,
+                    bucket -> {
+                        bucket.setFillPercent(0.9);
+                        bucket.put(key(0), new byte[10 * PAGE]);
+                        bucket.createBucket(key(1));
+                        for (int number = 2; number < 6; number++) {
+                            bucket.put(key(number), new byte[500]);
+                        }
+                    });
+            commit(
+                    database,
+                    bucket -> {
+                        assertThat(bucket.stats().branchPages()).isOne();
+                        bucket.createBucketIfMissing(key(1)).put(key(0), new byte[1]);
+                        for (int number = 2; number < 6; number++) {
+                            bucket.delete(key(number));
+                        }
+                    });
             commit(database, bucket -> assertThat(bucket.stats().branchPages()).isZero());
         }
     }

@@ -239,7 +239,8 @@ public final class Committer {
             backend.flusher().checkpoint();
         } catch (DatabaseException.Corrupted e) {
             // A flush may consist of several transactions, and one such flush has met a damaged
-            // page halfway, and could not be undone. Its first transactions must not become durable.
+            // page halfway, and could not be undone. Its first transactions must not become
+            // durable.
             backend.stopWriting(e);
             return 0;
         }

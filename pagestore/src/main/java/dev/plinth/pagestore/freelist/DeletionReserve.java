@@ -76,7 +76,8 @@ public final class DeletionReserve {
             }
             pageFile.growTo(
                     end, addsData ? pages(end, next) : 0, pages(base.highWaterMark(), cost));
-        } else if (addsData && (addedPages > 0 || pagesForCopies(end, next) > pagesForCopies(end, cost))) {
+        } else if (addsData
+                && (addedPages > 0 || pagesForCopies(end, next) > pagesForCopies(end, cost))) {
             keepAmongFreePages(end, next, freelist);
         }
     }
