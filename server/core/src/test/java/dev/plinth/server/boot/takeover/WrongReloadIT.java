@@ -44,7 +44,10 @@ import org.junit.jupiter.api.io.TempDir;
  */
 class WrongReloadIT {
     private static final Duration LIMIT = Duration.ofMinutes(1);
-    private static final long LEASE_SECONDS = 5;
+
+    /** The gate shares its cores with other tests and the linters, which slows each start. */
+    private static final long LEASE_SECONDS = Sizes.of(15, 5);
+
     private static final int SLICE = 3;
     private static final String COMPLETE = "take-over: complete";
 
