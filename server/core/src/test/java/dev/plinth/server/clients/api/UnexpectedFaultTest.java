@@ -70,6 +70,8 @@ final class UnexpectedFaultTest {
 
     @Test
     void endsARangeOnTheThreadPoolWithAnError() throws Exception {
+        // Creates the services, which read the clock too.
+        var _ = around.handler(KVGrpc.getRangeMethod());
         around.clock =
                 () -> {
                     throw new IllegalStateException("damaged page");
