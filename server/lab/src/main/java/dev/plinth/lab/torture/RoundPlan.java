@@ -4,6 +4,7 @@ import dev.plinth.lab.torture.cluster.MemberLimits;
 import dev.plinth.lab.torture.cluster.Slowdown;
 import dev.plinth.lab.torture.cluster.TortureCluster;
 import dev.plinth.lab.torture.faults.Fault;
+import dev.plinth.lab.torture.faults.Stutter;
 import dev.plinth.lab.torture.traffic.TrafficKind;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -61,7 +62,7 @@ record RoundPlan(
     private static final double OUTAGE_SECONDS_MAX = 4;
 
     /**
-     * The shortest duration of a slow link or a hung disk. These faults do harm only after a while.
+     * The shortest duration of a slow link or a slow disk. These faults do harm only after a while.
      */
     private static final double SLOW_ACTING_SECONDS_MIN = 2;
 
@@ -115,11 +116,14 @@ record RoundPlan(
         MemberLimits limits = MemberLimits.draw(random.split());
         Set<Integer> foreignMembers = drawForeignMembers(voters, hasForeignMembers, random.split());
         long trafficSeed = random.nextLong();
+        // A sole member cannot have both a small disk and one that can be frozen.
+        boolean canFreeze = members > 1 || !choices.faults().contains(Fault.Kind.FULL_DISK);
         // Keep the kinds of faults for which the cluster is large enough. If a fault loses data,
         // only the voters count.
         List<Fault.Kind> kinds =
                 choices.faults().stream()
                         .filter(kind -> kind.membersMin() <= (kind.losesData() ? voters : members))
+                        .filter(kind -> canFreeze || !kind.freezesDisk())
                         .sorted()
                         .toList();
         int smallDiskMember = random.nextInt(members);
@@ -132,7 +136,7 @@ record RoundPlan(
                 foreignMembers,
                 drawFaults(kinds, members, voters, smallDiskMember, length, random.split()),
                 kinds.contains(Fault.Kind.FULL_DISK) ? smallDiskMember : TortureCluster.NONE,
-                kinds.contains(Fault.Kind.HUNG_DISK),
+                kinds.stream().anyMatch(Fault.Kind::freezesDisk),
                 trafficSeed,
                 choices.isSecure());
     }
@@ -179,7 +183,7 @@ record RoundPlan(
                         case FLOOD -> OUTAGE_SECONDS_MAX;
                         default -> FAULT_SECONDS_MAX;
                     };
-            boolean isSlowActing = kind.slowsLinks() || kind == Fault.Kind.HUNG_DISK;
+            boolean isSlowActing = kind.slowsLinks() || kind.freezesDisk();
             double seconds =
                     interpolateLog(
                             isSlowActing ? SLOW_ACTING_SECONDS_MIN : FAULT_SECONDS_MIN,
@@ -202,7 +206,11 @@ record RoundPlan(
                             hitsLeader ? Fault.LEADER : victim,
                             toDuration(seconds),
                             direction(kind, random.nextDouble()),
-                            kind.slowsLinks() ? slowdown(kind, random) : Slowdown.NONE));
+                            kind.slowsLinks() ? slowdown(kind, random) : Slowdown.NONE,
+                            kind == Fault.Kind.STUTTERING_DISK
+                                    ? new Stutter(
+                                            random.nextLong(), kinds.contains(Fault.Kind.KILL))
+                                    : Stutter.NONE));
             // Most faults end before the next one starts; some overlap.
             double gap = 4 * random.nextDouble();
             startSeconds += random.nextDouble() < OVERLAP_SHARE ? gap / 4 : seconds + gap;

@@ -239,7 +239,8 @@ public final class TortureTool {
     private TortureCampaign.Settings withoutUnsupported(TortureCampaign.Settings settings)
             throws IOException {
         TortureCampaign.Settings supported = settings;
-        for (Fault.Kind kind : List.of(Fault.Kind.FULL_DISK, Fault.Kind.HUNG_DISK)) {
+        for (Fault.Kind kind :
+                List.of(Fault.Kind.FULL_DISK, Fault.Kind.HUNG_DISK, Fault.Kind.STUTTERING_DISK)) {
             if (settings.choices().faults().contains(kind)
                     && !canProvideDisk(kind, settings.folder())) {
                 supported = supported.without(kind);

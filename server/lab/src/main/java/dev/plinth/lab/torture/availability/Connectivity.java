@@ -6,13 +6,15 @@ import java.time.Duration;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * Works out from the injected faults which test calls ({@link Probe}s) a cluster could have served.
  * It uses neither what a member reports nor the outcome of a call.
  *
  * <p>A member is connected unless a fault has disabled it and the tool has not undone that yet. So
- * a member on slow links is connected, and so is one that is starting or catching up.
+ * a member on slow links is connected, and so is one that is starting or catching up. A member
+ * whose disk stutters is connected too, but the majority must exist without it.
  *
  * @param voters the names of the members with a vote
  */
@@ -42,16 +44,27 @@ public record Connectivity(List<String> voters, List<Disturbance> faults) {
 
     private boolean isInMajority(String member, long time) {
         return isConnected(member, time)
-                && voters.stream().filter(each -> isConnected(each, time)).count()
+                && voters.stream()
+                                .filter(each -> isConnected(each, time) && !stutters(each, time))
+                                .count()
                         > voters.size() / 2;
     }
 
     private boolean isConnected(String member, long time) {
-        return faults.stream()
-                .filter(each -> each.begin() <= time && time < each.undoneAt())
+        return faultsAt(time)
                 .filter(each -> each.kind().disablesVictim())
                 // A flood exhausts the quota, and then all members must refuse writes.
                 .noneMatch(each -> each.member().equals(member) || each.kind() == Fault.Kind.FLOOD);
+    }
+
+    private boolean stutters(String member, long time) {
+        return faultsAt(time)
+                .anyMatch(each ->
+                        each.kind() == Fault.Kind.STUTTERING_DISK && each.member().equals(member));
+    }
+
+    private Stream<Disturbance> faultsAt(long time) {
+        return faults.stream().filter(each -> each.begin() <= time && time < each.undoneAt());
     }
 
     /**

@@ -2,15 +2,17 @@ package dev.plinth.lab.torture.cluster;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.Set;
 
 /**
- * An ext4 file system on a loop device, which the fault {@code hung-disk} freezes so that its
- * writes hang. Its image is a sparse file beside the mount point, with the suffix {@code .img}.
+ * An ext4 file system on a loop device, which a fault or a benchmark freezes so that its writes
+ * hang. Its image is a sparse file beside the mount point, with the suffix {@code .img}.
  *
  * <p>A shell, the <em>holder</em> of the {@link PrivateMount}, mounts and freezes it. The shell
  * freezes only its working directory, and enters that only after the mount has succeeded. So it
  * cannot freeze another file system by mistake. It thaws the file system when its input ends, which
- * also happens if this process is killed.
+ * also happens if this process is killed. Thread-safe.
  */
 public final class FreezableDisk extends PrivateMount {
     /**
@@ -32,6 +34,16 @@ public final class FreezableDisk extends PrivateMount {
             """
                     .formatted(DONE);
 
+    /** The freezes that have not ended. The file system is frozen while there is one. */
+    private final Set<Object> freezes = new HashSet<>();
+
+    /** A freeze that lasts until it is closed. */
+    @FunctionalInterface
+    public interface Freeze extends AutoCloseable {
+        @Override
+        void close() throws IOException;
+    }
+
     /**
      * Creates and mounts the file system.
      *
@@ -42,19 +54,38 @@ public final class FreezableDisk extends PrivateMount {
         super(folder, start(folder));
     }
 
-    private static Process start(Path folder) throws IOException {
+    /** Throws unless this process runs as root. */
+    public static void requireRoot() throws IOException {
         if (!isRoot()) {
             throw new IOException("only root may mount and freeze a file system");
         }
+    }
+
+    private static Process start(Path folder) throws IOException {
+        requireRoot();
         return holderBuilder(folder, SCRIPT).start();
     }
 
-    /** Blocks all writes until {@link #thaw}. Reads still work. */
-    void freeze() throws IOException {
-        sendToHolder("--freeze");
+    /** Blocks all writes until the result is closed. Reads still work. Freezes may overlap. */
+    public synchronized Freeze freeze() throws IOException {
+        if (freezes.isEmpty()) {
+            sendToHolder("--freeze");
+        }
+        Object token = new Object();
+        freezes.add(token);
+        return () -> end(token);
     }
 
-    void thaw() throws IOException {
-        sendToHolder("--unfreeze");
+    private synchronized void end(Object token) throws IOException {
+        if (freezes.remove(token) && freezes.isEmpty()) {
+            sendToHolder("--unfreeze");
+        }
+    }
+
+    /** Ends all freezes at once. */
+    synchronized void thaw() throws IOException {
+        for (Object token : Set.copyOf(freezes)) {
+            end(token);
+        }
     }
 }

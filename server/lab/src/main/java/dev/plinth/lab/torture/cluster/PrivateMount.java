@@ -79,17 +79,17 @@ abstract class PrivateMount implements AutoCloseable {
     }
 
     /** The mount point, as processes inside the namespace see it. */
-    final Path mountPoint() {
+    public final Path mountPoint() {
         return mountPoint;
     }
 
     /** Translates a path inside the namespace to one that this process can open. */
-    final Path seenFromOutside(Path inside) {
+    public final Path seenFromOutside(Path inside) {
         return Path.of(String.format(Locale.ROOT, "/proc/%d/root%s", holder.pid(), inside));
     }
 
     /** The command prefix that starts a process inside the namespace. */
-    final List<String> nsenterPrefix() {
+    public final List<String> nsenterPrefix() {
         List<String> words =
                 new ArrayList<>(
                         List.of(

@@ -354,9 +354,25 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         return expectedProcess != null;
     }
 
+    /**
+     * Also thaws the disk, because a process cannot exit while it waits for a frozen one. The
+     * signal comes first, so that the process cannot store what it has queued.
+     */
     @Override
     public void kill() {
-        expectExit();
+        synchronized (this) {
+            if (expectedProcess != null) {
+                var _ = expectedProcess.toHandle().destroyForcibly();
+            }
+            expectExit();
+        }
+        if (disk instanceof FreezableDisk freezable) {
+            try {
+                freezable.thaw();
+            } catch (IOException _) {
+                // The disk has been closed, which thaws it too.
+            }
+        }
         super.kill();
     }
 
@@ -392,16 +408,8 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     }
 
     /** Makes all writes to the member's disk hang, if it {@link #canFreezeDisk can}. */
-    public void freezeDisk() throws IOException {
-        if (disk instanceof FreezableDisk freezable) {
-            freezable.freeze();
-        }
-    }
-
-    public void thawDisk() throws IOException {
-        if (disk instanceof FreezableDisk freezable) {
-            freezable.thaw();
-        }
+    public FreezableDisk.Freeze freezeDisk() throws IOException {
+        return disk instanceof FreezableDisk freezable ? freezable.freeze() : () -> {};
     }
 
     /**

@@ -12,6 +12,7 @@ import java.util.Locale;
  * @param length how long it lasts
  * @param direction the direction of a partition or a reset
  * @param slowdown how slow the links become, if the fault slows links
+ * @param stutter when the disk stops, if the fault makes it stutter
  */
 public record Fault(
         Kind kind,
@@ -19,7 +20,8 @@ public record Fault(
         int victim,
         Duration length,
         Direction direction,
-        Slowdown slowdown) {
+        Slowdown slowdown,
+        Stutter stutter) {
     public static final int LEADER = -1;
 
     /**
@@ -64,6 +66,8 @@ public record Fault(
         SLOW_NETWORK("slow-network", 2),
         /** Freeze the file system that holds the data, so that all writes hang for a while. */
         HUNG_DISK("hung-disk", 2),
+        /** Freeze that file system again and again, for short times. */
+        STUTTERING_DISK("stuttering-disk", 1),
         /** Replace the process by one that starts with {@code --take-over}. */
         TAKE_OVER("take-over", 1),
         /** Begin a take-over, but kill the old or the new process in the middle of it. */
@@ -95,6 +99,10 @@ public record Fault(
             return this == SLOW_LINK || this == SLOW_NETWORK;
         }
 
+        public boolean freezesDisk() {
+            return this == HUNG_DISK || this == STUTTERING_DISK;
+        }
+
         public boolean takesOver() {
             return this == TAKE_OVER || this == KILLED_TAKE_OVER;
         }
@@ -108,8 +116,17 @@ public record Fault(
 
         /** Whether the victim may be unable to serve or to vote while the fault lasts. */
         public boolean disablesVictim() {
-            return this != BACKUP_OUTAGE && this != TAKE_OVER && !slowsLinks();
+            return this != BACKUP_OUTAGE
+                    && this != TAKE_OVER
+                    && this != STUTTERING_DISK
+                    && !slowsLinks();
         }
+    }
+
+    /** Returns a kill of this fault's victim, after which the member stays down for a time. */
+    Fault asKill(Duration downtime) {
+        return new Fault(
+                Kind.KILL, at, victim, downtime, Direction.BOTH, Slowdown.NONE, Stutter.NONE);
     }
 
     /** Describes the fault for people. {@code victimName} is the member that it hit. */
@@ -141,7 +158,8 @@ public record Fault(
                     BACKUP_OUTAGE,
                     SLOW_LINK,
                     SLOW_NETWORK,
-                    HUNG_DISK ->
+                    HUNG_DISK,
+                    STUTTERING_DISK ->
                     String.format(
                             Locale.ROOT,
                             "%s: %s for %.1f s%s",

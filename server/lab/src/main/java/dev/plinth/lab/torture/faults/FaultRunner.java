@@ -86,7 +86,9 @@ public final class FaultRunner {
             if (wait > 0) {
                 Thread.sleep(Duration.ofNanos(wait));
             }
-            threads.add(Thread.ofVirtual().start(() -> inject(fault)));
+            // Virtual threads that wait for a frozen disk could occupy all carriers, and then none
+            // would be left to thaw it.
+            threads.add(Thread.ofPlatform().daemon().start(() -> inject(fault)));
         }
     }
 
@@ -140,7 +142,7 @@ public final class FaultRunner {
         }
         // For the fault FULL_DISK, one member may have a small disk in memory. That disk cannot be
         // frozen, so choose the next member.
-        return fault.kind() == Fault.Kind.HUNG_DISK && !victim.canFreezeDisk()
+        return fault.kind().freezesDisk() && !victim.canFreezeDisk()
                 ? members.get((members.indexOf(victim) + 1) % members.size())
                 : victim;
     }
@@ -258,13 +260,11 @@ public final class FaultRunner {
                 awaitServing(victim);
             }
             case HUNG_DISK -> {
-                victim.freezeDisk();
-                try {
+                try (var _ = victim.freezeDisk()) {
                     sleepForLengthOf(fault);
-                } finally {
-                    victim.thawDisk();
                 }
             }
+            case STUTTERING_DISK -> stutter(fault, victim);
             case SLOW_LINK -> slowDown(fault, List.of(victim));
             case SLOW_NETWORK -> slowDown(fault, cluster.members());
             case FLOOD -> {
@@ -321,6 +321,29 @@ public final class FaultRunner {
         return TakeOverKill.of(fault.at().toMillis());
     }
 
+    private void stutter(Fault fault, TortureMember victim)
+            throws IOException, InterruptedException {
+        long end = clock.getAsLong() + fault.length().toNanos();
+        for (Stutter.Stop stop : fault.stutter().stops(fault.length())) {
+            if (clock.getAsLong() >= Math.min(end, roundEndNanos)) {
+                return;
+            }
+            try (var _ = victim.freezeDisk()) {
+                sleepFor(stop.length());
+                // Leave the kill out if the member has another fault, which may wait for the disk.
+                Duration downtime = stop.downtime();
+                if (downtime != null && victim.faultLock.tryLock()) {
+                    try {
+                        injectAndLog(fault.asKill(downtime), victim);
+                    } finally {
+                        victim.faultLock.unlock();
+                    }
+                }
+            }
+            sleepFor(stop.gap());
+        }
+    }
+
     private void slowDown(Fault fault, List<TortureMember> victims) throws InterruptedException {
         Set<String> names = victims.stream().map(TortureMember::name).collect(Collectors.toSet());
         cluster.network().addSlowdown(names, fault.slowdown());
@@ -333,7 +356,12 @@ public final class FaultRunner {
 
     /** Waits until the fault or the round is over. */
     private void sleepForLengthOf(Fault fault) throws InterruptedException {
-        long left = Math.min(fault.length().toNanos(), roundEndNanos - clock.getAsLong());
+        sleepFor(fault.length());
+    }
+
+    /** Waits for this time, or until the round is over. */
+    private void sleepFor(Duration time) throws InterruptedException {
+        long left = Math.min(time.toNanos(), roundEndNanos - clock.getAsLong());
         if (left > 0) {
             Thread.sleep(Duration.ofNanos(left));
         }

@@ -48,6 +48,16 @@ class AvailabilityTest {
     }
 
     @Test
+    void aStutteringDiskDisconnectsNobodyUnlessItLeavesNoMajority() {
+        Connectivity both =
+                three(fault(Kind.STUTTERING_DISK, "m1", 10, 30), fault(Kind.KILL, "m2", 20, 22));
+        assertThat(both.shouldBeServed(read("m1", 12))).isTrue();
+        assertThat(both.shouldBeServed(read("m1", 21))).isFalse();
+        assertThat(both.shouldBeServed(read("m3", 21))).isFalse();
+        assertThat(both.shouldBeServed(read("m1", 22))).isTrue();
+    }
+
+    @Test
     void faultsThatFollowEachOtherLeaveAMajority() {
         Connectivity inTurn = three(fault(Kind.KILL, "m1", 10, 12), fault(Kind.KILL, "m2", 12, 14));
         assertThat(inTurn.shouldBeServed(read("m3", 10))).isTrue();
