@@ -3,7 +3,7 @@
 // It prints "started" when its connections are open. At the end it prints a line with the number of calls, the
 // seconds that they took, and their p50 and p99 in milliseconds, and a line with their p99.9. The first failed call ends
 // it with exit code 1. With -steady or -deadline it goes on, and a third line has the longest call and the number of
-// failed ones.
+// failed ones. mixed.go describes what "-work mixed" prints instead.
 package main
 
 import (
@@ -40,7 +40,7 @@ var (
 	endpoints = flag.String("endpoints", "", "URLs of the members, with commas between")
 	certFile  = flag.String("cert", "", "certificate to show and to trust; empty for plain text")
 	keyFile   = flag.String("key", "", "key of that certificate")
-	work      = flag.String("work", "update", "fill, put, update, get or list")
+	work      = flag.String("work", "update", "fill, put, update, get, list or mixed")
 	prefix    = flag.String("prefix", "/registry/pods/", "what all keys begin with")
 	clients   = flag.Int("clients", 1, "calls that may be under way at a time")
 	watchers  = flag.Int("watchers", 0, "watchers of all keys, each with connections of its own")
@@ -50,6 +50,7 @@ var (
 	size      = flag.Int("size", 4096, "bytes of a value")
 	steady    = flag.Bool("steady", false, "with -rate: call until the input ends, count failures, and time calls from when they were due")
 	deadline  = flag.Duration("deadline", 0, "count failures, and let a call fail this long after it was due; 0 for no deadline")
+	slow      = flag.Duration("slow", 50*time.Millisecond, "with -work mixed: a call that takes longer is slow")
 )
 
 // What the clients of a run share.
@@ -93,7 +94,7 @@ func newCall(kv etcd.KV, client int, value string) call {
 	case "update":
 		return updater(kv, client*keysPerClient, value)
 	}
-	log.Fatalf("-work takes fill, put, update, get or list, not %q", *work)
+	log.Fatalf("-work takes fill, put, update, get, list or mixed, not %q", *work)
 	return nil
 }
 
@@ -132,11 +133,11 @@ func selfSigned() *tls.Config {
 	return &tls.Config{Certificates: []tls.Certificate{own}, RootCAs: authorities}
 }
 
-func connect() *etcd.Client {
+func connect(options ...grpc.DialOption) *etcd.Client {
 	config := etcd.Config{
 		Endpoints:   strings.Split(*endpoints, ","),
 		DialTimeout: time.Minute,
-		DialOptions: []grpc.DialOption{grpc.WithBlock()},
+		DialOptions: append(options, grpc.WithBlock()),
 	}
 	if *deadline > 0 {
 		// A line for each failed call would take more CPU time than the calls.
@@ -221,15 +222,22 @@ func main() {
 	if *steady && *rate == 0 {
 		log.Fatal("-steady needs -rate")
 	}
+	if *work == "mixed" && (*rate <= 0 || *deadline <= 0) {
+		log.Fatal("-work mixed needs -rate and -deadline")
+	}
 	length := time.Duration(*seconds) * time.Second
 	givingUp := time.AfterFunc(length+patience, func() { log.Fatal("the servers do not respond") })
+	value := make([]byte, *size)
+	rand.Read(value)
+	if *work == "mixed" {
+		runMixed(string(value), length)
+		return
+	}
 	ctx := context.Background()
 	client := connect()
 	for i := 0; i < *watchers; i++ {
 		watch(ctx)
 	}
-	value := make([]byte, *size)
-	rand.Read(value)
 	for i := 0; i < *writers; i++ {
 		go repeat(ctx, updater(client, (*clients+i)*keysPerClient, string(value)))
 	}

@@ -10,6 +10,7 @@ import dev.plinth.cli.RawProcessInput;
 import dev.plinth.lab.compare.PeerCommands;
 import dev.plinth.lab.keyspaces.KeyspacesCommand;
 import dev.plinth.lab.restarts.RestartsCommand;
+import dev.plinth.lab.slowdisk.SlowDiskCommand;
 import dev.plinth.server.handshake.JdkSettings;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.SystemClock;
@@ -65,6 +66,7 @@ public final class BenchTool {
         return root.add(PeerCommands.of(console))
                 .add(KeyspacesCommand.command(console))
                 .add(RestartsCommand.command(console))
+                .add(SlowDiskCommand.command(console))
                 .add(
                         new CompletionCommand(root, console).command(),
                         new ManualCommand(root, console).command(),

@@ -129,7 +129,15 @@ public record GoLoad(Path program, int valueBytes, boolean isNice) {
 
     /** Starts go-load with flags that are separated by spaces. The caller must end the process. */
     public Process start(PeerCluster cluster, String flags) throws IOException {
-        return new ProcessBuilder(command(cluster, flags)).redirectError(Redirect.INHERIT).start();
+        return start(cluster, cluster.members(), flags);
+    }
+
+    /** Starts go-load like the method above, with only these members as its endpoints. */
+    public Process start(PeerCluster cluster, List<PeerProcess> endpoints, String flags)
+            throws IOException {
+        return new ProcessBuilder(command(cluster, endpoints, flags))
+                .redirectError(Redirect.INHERIT)
+                .start();
     }
 
     /**
@@ -174,10 +182,11 @@ public record GoLoad(Path program, int valueBytes, boolean isNice) {
         }
     }
 
-    private List<String> command(PeerCluster cluster, String flags) {
+    private List<String> command(PeerCluster cluster, List<PeerProcess> endpoints, String flags) {
         List<String> words = new ArrayList<>(isNice ? List.of("nice", "-n", "19") : List.of());
         words.add(program.toAbsolutePath().toString());
-        words.add("-endpoints=" + String.join(",", cluster.clientUrls()));
+        List<String> urls = endpoints.stream().map(PeerProcess::clientUrl).toList();
+        words.add("-endpoints=" + String.join(",", urls));
         words.add("-size=" + valueBytes);
         LoopbackCertificate tls = cluster.certificate();
         if (tls != null) {

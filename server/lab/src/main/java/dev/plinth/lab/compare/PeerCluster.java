@@ -8,6 +8,7 @@ import dev.plinth.lab.conditions.Conditions;
 import dev.plinth.lab.conditions.DelayedLinks;
 import dev.plinth.lab.conditions.LoopbackCertificate;
 import dev.plinth.lab.conditions.ResourceLimits;
+import dev.plinth.lab.torture.cluster.FreezableDisk;
 import dev.plinth.lab.torture.cluster.ProcessReaper;
 import dev.plinth.server.sockets.FreePorts;
 import dev.plinth.tools.cluster.Folders;
@@ -17,6 +18,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -43,7 +46,8 @@ public final class PeerCluster implements AutoCloseable {
     private final Path dataFolder;
     private final Conditions conditions;
     private final ProcessReaper reaper;
-    private boolean hasAddressPerMember;
+    private Set<Option> options = Set.of();
+    private @Nullable FreezableDisk freezableDisk;
     private List<String> command = List.of();
     private @Nullable DelayedLinks delayedLinks;
     private @Nullable LoopbackCertificate certificate;
@@ -58,6 +62,17 @@ public final class PeerCluster implements AutoCloseable {
         this.name = name;
         this.ports = ports;
         this.logFolder = logFolder;
+    }
+
+    /** What only some benchmarks need of a cluster. */
+    public enum Option {
+        /**
+         * Each member has a loopback address of its own, so that all can open the same port. This
+         * does not work with TLS or delayed links.
+         */
+        ADDRESS_PER_MEMBER,
+        /** The first member keeps its data on the {@link #freezableDisk}. This needs root. */
+        FREEZABLE_DISK
     }
 
     /** A figure of a member, to be added up. */
@@ -76,22 +91,17 @@ public final class PeerCluster implements AutoCloseable {
     static PeerCluster start(
             String name, String command, Path folder, int members, Conditions conditions)
             throws IOException, InterruptedException {
-        return start(name, command, folder, members, conditions, /* hasAddressPerMember= */ false);
+        return start(name, command, folder, members, conditions, Set.of());
     }
 
-    /**
-     * Starts a new cluster like the method above.
-     *
-     * @param hasAddressPerMember gives each member a loopback address of its own, which does not
-     *     work with TLS or delayed links
-     */
+    /** Starts a new cluster like the method above, with options. */
     static PeerCluster start(
             String name,
             String command,
             Path folder,
             int members,
             Conditions conditions,
-            boolean hasAddressPerMember)
+            Set<Option> options)
             throws IOException, InterruptedException {
         // The extra ports are for addReplica.
         FreePorts ports = FreePorts.reserve(PORTS_PER_MEMBER * (members + 1));
@@ -102,7 +112,7 @@ public final class PeerCluster implements AutoCloseable {
                 Files.createTempDirectory(
                         Files.isWritable(memory) ? memory : folder, "plinth-bench-");
         PeerCluster cluster = new PeerCluster(name, ports, logs, folder, conditions);
-        cluster.hasAddressPerMember = hasAddressPerMember;
+        cluster.options = Set.copyOf(options);
         try {
             cluster.prepare(members);
             cluster.launchAll(List.of(command.strip().split("\\s+")));
@@ -122,6 +132,9 @@ public final class PeerCluster implements AutoCloseable {
         if (!conditions.roundTrip().isZero()) {
             delayedLinks = new DelayedLinks(conditions.roundTrip());
         }
+        if (options.contains(Option.FREEZABLE_DISK)) {
+            freezableDisk = new FreezableDisk(dataFolder.resolve(name + "-disk").toAbsolutePath());
+        }
         for (int i = 0; i < count; i++) {
             prepareMember();
         }
@@ -136,21 +149,23 @@ public final class PeerCluster implements AutoCloseable {
         if (delayedLinks != null) {
             delayedLinks.forward(advertisedPeerPort, clientPort + 1);
         }
-        String host = "127.0.0." + (hasAddressPerMember ? i + 1 : 1);
+        String host = "127.0.0." + (options.contains(Option.ADDRESS_PER_MEMBER) ? i + 1 : 1);
+        FreezableDisk disk = i == 0 ? freezableDisk : null;
         members.add(
                 new PeerProcess(
                         name,
                         i + 1,
-                        dataFolder,
+                        disk == null ? dataFolder : disk.mountPoint(),
                         logFolder,
                         host,
                         clientPort,
                         advertisedPeerPort,
                         clientTls,
                         reaper));
+        Path onDevice = disk == null ? dataFolder : disk.seenFromOutside(disk.mountPoint());
         limits.add(
                 ResourceLimits.create(
-                        ResourceLimits.MOUNT, conditions, ResourceLimits.deviceOf(dataFolder)));
+                        ResourceLimits.MOUNT, conditions, ResourceLimits.deviceOf(onDevice)));
     }
 
     /**
@@ -196,10 +211,21 @@ public final class PeerCluster implements AutoCloseable {
         if (certificate != null) {
             flags.addAll(certificate.memberFlags());
         }
-        member.start(limits.get(members.indexOf(member)).wrapCommand(command), members, flags);
+        int index = members.indexOf(member);
+        List<String> words = new ArrayList<>();
+        if (index == 0 && freezableDisk != null) {
+            words.addAll(freezableDisk.nsenterPrefix());
+        }
+        words.addAll(command);
+        member.start(limits.get(index).wrapCommand(words), members, flags);
     }
 
-    String name() {
+    /** The first member's disk, in a cluster with {@link Option#FREEZABLE_DISK}. */
+    public FreezableDisk freezableDisk() {
+        return Objects.requireNonNull(freezableDisk);
+    }
+
+    public String name() {
         return name;
     }
 
@@ -231,7 +257,7 @@ public final class PeerCluster implements AutoCloseable {
     }
 
     /** Creates a Java client of one member, which sends no health checks and repeats no call. */
-    PlinthClient connect(PeerProcess member) {
+    public PlinthClient connect(PeerProcess member) {
         return clientBuilder(List.of(member.clientUrl()))
                 .checksHealth(false)
                 .retry(RetryPolicy.NONE)
@@ -341,6 +367,10 @@ public final class PeerCluster implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
+        // Close the disk first, which thaws it. It stays mounted until its member has exited.
+        if (freezableDisk != null) {
+            freezableDisk.close();
+        }
         stop();
         reaper.close();
         if (delayedLinks != null) {

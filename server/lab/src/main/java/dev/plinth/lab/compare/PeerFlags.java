@@ -9,9 +9,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,7 +41,7 @@ public final class PeerFlags {
 
     private final @Nullable Path folder;
     private final Conditions conditions;
-    private boolean hasAddressPerMember;
+    private final Set<PeerCluster.Option> options = EnumSet.noneOf(PeerCluster.Option.class);
 
     public PeerFlags(ParsedFlags flags) throws CommandFailure {
         this(flags, Conditions.IDEAL);
@@ -113,9 +115,9 @@ public final class PeerFlags {
         commandsByName.replaceAll((_, command) -> "env " + name + "=" + value + " " + command);
     }
 
-    /** Gives each member a loopback address of its own, so that all can open the same port. */
-    public void useAddressPerMember() {
-        hasAddressPerMember = true;
+    /** Starts all clusters with this option. */
+    public void use(PeerCluster.Option option) {
+        options.add(option);
     }
 
     /** Names of the servers. The first one is the baseline for the ratios in reports. */
@@ -129,7 +131,7 @@ public final class PeerFlags {
     }
 
     /** Starts a cluster of each server, without data. */
-    RunningPeers startAll(int members) throws IOException, InterruptedException {
+    public RunningPeers startAll(int members) throws IOException, InterruptedException {
         return start(names(), members);
     }
 
@@ -149,12 +151,7 @@ public final class PeerFlags {
                 running.peers()
                         .add(
                                 PeerCluster.start(
-                                        name,
-                                        command(name),
-                                        data,
-                                        members,
-                                        conditions,
-                                        hasAddressPerMember));
+                                        name, command(name), data, members, conditions, options));
             }
             return running;
         } catch (IOException | InterruptedException | RuntimeException e) {

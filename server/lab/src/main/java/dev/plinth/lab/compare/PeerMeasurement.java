@@ -67,7 +67,7 @@ public abstract class PeerMeasurement {
             throws IOException, InterruptedException, ToolFailure, CommandFailure;
 
     @FunctionalInterface
-    interface PeerAction<T> {
+    protected interface PeerAction<T> {
         T apply(PeerCluster peer) throws IOException, InterruptedException;
     }
 
@@ -77,7 +77,7 @@ public abstract class PeerMeasurement {
      *
      * @param what names the measurement in progress messages
      */
-    final <T> Map<String, List<T>> measureInRounds(
+    protected final <T> Map<String, List<T>> measureInRounds(
             String what, int rounds, List<PeerCluster> peers, PeerAction<T> measure)
             throws IOException, InterruptedException {
         return Rounds.measure(

@@ -6,7 +6,7 @@
  *
  * <p>A comparison extends {@code PeerMeasurement} and is listed in {@code PeerCommands}. {@code
  * CtlCommand} and {@code StarvationCommand} are short examples. All comparisons, also those in the
- * packages {@code keyspaces} and {@code restarts}, are made of the same parts:
+ * packages {@code keyspaces}, {@code restarts} and {@code slowdisk}, are made of the same parts:
  *
  * <ul>
  *   <li><b>Starting servers:</b> {@code PeerFlags.startAll} starts a {@code PeerCluster} of each

@@ -85,7 +85,7 @@ public final class KeyspacesCommand extends PeerMeasurement {
         super(console);
         this.console = console;
         peerFlags = new PeerFlags(flags);
-        peerFlags.useAddressPerMember();
+        peerFlags.use(PeerCluster.Option.ADDRESS_PER_MEMBER);
         if (peerFlags.names().size() > 2) {
             throw new CommandFailure(
                     "give at most two --peer: the server to compare with, then Plinth");

@@ -108,6 +108,25 @@ class ConditionsIT {
     }
 
     @Test
+    void aHungDiskFailsOnlyTheCallsAtItsEtcdMember() {
+        assumeRoot();
+        Path program = Peers.etcd().resolveSibling("go-load");
+        assumeTrue(Files.exists(program), "needs .ci/get-peers.sh --go-client");
+        String report =
+                measure(
+                        "slow-disk --fault=hang --role=follower --clients=sick,others --rate=20"
+                                + " --rounds=1 --seconds=8 --warm-up-seconds=0 --go-load="
+                                + program);
+        assertThat(report).startsWith("a follower's disk hangs, client of only that member");
+        String others = report.substring(report.indexOf("client of the other two members"));
+        for (String kind : List.of("puts", "gets", "events")) {
+            assertThat(figure(report, kind + ": failed, %")).isStrictlyBetween(50.0, 100.0);
+            assertThat(figure(others, kind + ": failed, %")).isZero();
+        }
+        assertThat(figure(others, "leases of 5 s that ended")).isZero();
+    }
+
+    @Test
     void separateRunsAlternateAndCanMeasureAfterARestart() {
         Path program = Peers.etcd().resolveSibling("go-load");
         assumeTrue(Files.exists(program), "needs .ci/get-peers.sh --go-client");
