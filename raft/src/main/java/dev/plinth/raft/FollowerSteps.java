@@ -158,7 +158,11 @@ final class FollowerSteps {
             raft.config.metrics().committed(committedBefore, raft.log.committed());
         }
         // FollowerShortcuts builds the response, because the heartbeat may offer the shortcuts.
-        raft.send(raft.followerShortcuts.handleHeartbeat(message).context(message.context()));
+        raft.send(
+                raft.followerShortcuts
+                        .handleHeartbeat(message)
+                        .commit(raft.output == null ? 0 : raft.output.commitToReport())
+                        .context(message.context()));
     }
 
     static void handleSnapshot(Raft raft, Message message) {

@@ -155,10 +155,12 @@ final class LeaderShortcuts {
     /**
      * Whether a member finds the commit index by itself, so that the leader need not send it. That
      * is only certain if the member and the leader are a majority. In larger clusters, the member
-     * needs reports from other followers, which may not reach it.
+     * needs reports from other followers, which may not reach it. A member whose disk is slow
+     * learns of a commit sooner from the leader.
      */
     boolean commitsByItself(Progress progress) {
         return progress.canUseShortcuts()
+                && !progress.hasSlowDisk()
                 && isMajorityWithLeader(progress)
                 && U64.ge(progress.sentDeclaredIndex(), raft.log.committed())
                 && U64.ge(progress.sentCommit(), requiredAppliedIndex);

@@ -459,15 +459,19 @@ final class LeaderSteps {
         if (isFromSelf) {
             raft.leaderShortcuts.maybeDeclare(index);
         } else {
-            boolean sent = true;
-            while (sent) {
-                sent = maybeSendAppend(from, progress, /* sendIfEmpty= */ false);
-            }
+            fillWindow(from, progress);
         }
         if (from == raft.leadTransferee && progress.match() == raft.log.lastIndex()) {
             raft.logger.info(
                     "%x sent MsgTimeoutNow to %x after received MsgAppResp", raft.id, from);
             raft.send(Message.of(MessageType.TIMEOUT_NOW).to(from));
+        }
+    }
+
+    private void fillWindow(long to, Progress progress) {
+        boolean sent = true;
+        while (sent) {
+            sent = maybeSendAppend(to, progress, /* sendIfEmpty= */ false);
         }
     }
 
@@ -486,9 +490,15 @@ final class LeaderSteps {
     private void stepHeartbeatResponse(Message message, Progress progress) {
         progress.recordResponse();
         progress.setFlowPaused(false);
+        // A member with another log, for example from an earlier restore, may report any index.
+        progress.recordReportedCommit(
+                U64.le(message.commit(), raft.log.lastIndex()) ? message.commit() : 0);
         if (U64.lt(progress.match(), raft.log.lastIndex())
                 || progress.state() == ReplicationState.PROBE) {
             maybeSendAppend(message.from(), progress, /* sendIfEmpty= */ true);
+        }
+        if (progress.isAheadOfDisk()) {
+            fillWindow(message.from(), progress);
         }
         // Reads are numbered, and a heartbeat's context has the number of the last read before it.
         long readNumber =

@@ -1,5 +1,6 @@
 package dev.plinth.raft;
 
+import dev.plinth.raft.encoding.U64;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -17,6 +18,8 @@ public final class NodeOutput {
     private final Raft raft;
     private SoftState takenSoftState;
     private HardState takenHardState;
+    private boolean appliesUnstored;
+    private boolean isDiskSlow;
 
     NodeOutput(Raft raft, SoftState softState, HardState hardState) {
         this.raft = raft;
@@ -24,11 +27,63 @@ public final class NodeOutput {
         this.takenHardState = hardState;
     }
 
+    /**
+     * Lets {@link #takeCommitted} return entries that a majority has stored, but this member has
+     * not, so that a slow disk here delays nothing. The application must then keep the effects of
+     * an entry from its own disk until that entry is stored, and must not compact its {@link
+     * RaftStorage} beyond {@link RawNode#storedIndex}. After a crash, it may have applied less than
+     * before.
+     */
+    public void allowApplyingUnstored() {
+        appliesUnstored = true;
+    }
+
+    /**
+     * Whether committed entries may be applied now although they are not stored. That needs {@link
+     * #allowApplyingUnstored}, and two more conditions.
+     *
+     * <p>The stored log must end in the current term. All that is missing on the disk then follows
+     * its last entry, so the last stored index tells the application which entries the disk has.
+     * Otherwise, the disk could have an older leader's entries at the same indexes.
+     *
+     * <p>No change of the configuration may wait to be stored. A member that forgets one in a crash
+     * could count a wrong quorum.
+     */
+    public boolean canApplyUnstored() {
+        return appliesUnstored
+                && !raft.log.unstable().mayHaveConfChange()
+                && isStoredUpToThisTerm();
+    }
+
+    private boolean isStoredUpToThisTerm() {
+        return raft.followerShortcuts.storedIndexInTerm() != 0;
+    }
+
+    /**
+     * Says whether this member's disk has been slow lately. While it is, a follower that
+     * {@linkplain #canApplyUnstored can apply unstored entries} puts its commit index into its
+     * responses to heartbeats. The leader then sends it each new commit index, and further entries
+     * in place of the committed ones that it has not acknowledged. etcd ignores that field.
+     */
+    public void setDiskSlow(boolean isSlow) {
+        isDiskSlow = isSlow;
+    }
+
+    /** The commit index for a response to a heartbeat; 0 for none. */
+    long commitToReport() {
+        return isDiskSlow && canApplyUnstored() ? raft.log.committed() : 0;
+    }
+
+    /** Whether entries that are not stored are committed, and may be applied. */
+    private boolean hasUnstoredToApply() {
+        return U64.gt(raft.log.committed(), raft.log.storedIndex()) && canApplyUnstored();
+    }
+
     boolean hasAny() {
         return !raft.messages().isEmpty()
                 || hasAppend()
                 || raft.log.committed() != takenHardState.commit()
-                || raft.log.hasNextCommitted(/* allowUnstable= */ false)
+                || raft.log.hasNextCommitted(hasUnstoredToApply())
                 || hasNewSoftState()
                 || !raft.readStates().isEmpty();
     }
@@ -112,16 +167,15 @@ public final class NodeOutput {
     }
 
     /**
-     * The committed entries to apply. This member has already stored them. Call {@link #applied}
-     * afterwards.
+     * The committed entries to apply. This member has already stored them, unless {@link
+     * #allowApplyingUnstored} was called. Call {@link #applied} afterwards.
      */
     public List<Entry> takeCommitted() {
-        List<Entry> entries = raft.log.nextCommitted(/* allowUnstable= */ false);
+        boolean allowUnstable = hasUnstoredToApply();
+        List<Entry> entries = raft.log.nextCommitted(allowUnstable);
         if (!entries.isEmpty()) {
             raft.log.acceptApplying(
-                    entries.getLast().index(),
-                    EntryList.encodedSize(entries),
-                    /* allowUnstable= */ false);
+                    entries.getLast().index(), EntryList.encodedSize(entries), allowUnstable);
         }
         return entries;
     }

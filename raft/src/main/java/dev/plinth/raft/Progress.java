@@ -59,6 +59,12 @@ final class Progress {
      */
     private long lastReadBeforeReport;
 
+    /**
+     * The commit index in the member's last response to a heartbeat. It is 0 unless the member's
+     * disk is slow; see {@link NodeOutput#setDiskSlow}.
+     */
+    private long reportedCommit;
+
     /** Heartbeat intervals that have begun since the member's last response. */
     private long silentIntervals;
 
@@ -90,6 +96,7 @@ final class Progress {
         copy.sentDeclaredIndex = sentDeclaredIndex;
         copy.reportedStoredIndex = reportedStoredIndex;
         copy.lastReadBeforeReport = lastReadBeforeReport;
+        copy.reportedCommit = reportedCommit;
         copy.silentIntervals = silentIntervals;
         copy.bytesAcked = bytesAcked;
         copy.bytesAckedInPreviousInterval = bytesAckedInPreviousInterval;
@@ -106,6 +113,7 @@ final class Progress {
         sentDeclaredIndex = 0;
         reportedStoredIndex = 0;
         lastReadBeforeReport = 0;
+        reportedCommit = 0;
         silentIntervals = 0;
         bytesAcked = 0;
         bytesAckedInPreviousInterval = 0;
@@ -331,6 +339,32 @@ final class Progress {
         long before = inflights.totalBytes();
         inflights.freeUpTo(index);
         bytesAcked += before - inflights.totalBytes();
+    }
+
+    /**
+     * Records the commit index in a response to a heartbeat. The member has the entries up to there
+     * in memory, so they are no longer in flight, and probing can end. They do not count as stored.
+     * If the member loses them in a crash, it rejects the next append.
+     */
+    void recordReportedCommit(long commit) {
+        reportedCommit = commit;
+        if (!isAheadOfDisk() || state == ReplicationState.SNAPSHOT) {
+            return;
+        }
+        if (state == ReplicationState.PROBE) {
+            becomeReplicate();
+        }
+        inflights.freeUpTo(commit);
+        next = U64.max(next, commit + 1);
+    }
+
+    boolean hasSlowDisk() {
+        return reportedCommit != 0;
+    }
+
+    /** Whether the member has committed entries that it has not acknowledged as stored. */
+    boolean isAheadOfDisk() {
+        return U64.gt(reportedCommit, match);
     }
 
     /** Whether the leader must wait for a response before it sends more. */

@@ -674,6 +674,19 @@ public final class RawNode {
     }
 
     /**
+     * The index of the last entry that was reported as stored and has not been replaced since, or
+     * of a snapshot that has replaced the log.
+     */
+    public long storedIndex() {
+        return raft.log.storedIndex();
+    }
+
+    /** Whether this leader is handing its leadership to another member. */
+    public boolean isTransferringLeadership() {
+        return raft.leadTransferee != Raft.NONE;
+    }
+
+    /**
      * On a leader, an upper bound for the commit index of all members. It can exceed the leader's
      * own commit index in two cases: before the leader's first commit in its term, and while {@link
      * RaftConfig#oneRoundTrip} lets followers commit by themselves. The entries up to this index

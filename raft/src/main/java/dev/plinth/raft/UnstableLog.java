@@ -38,6 +38,9 @@ final class UnstableLog {
     /** The log index of the first entry that was not handed to storage yet. */
     private long offsetInProgress;
 
+    /** No entry after this index changes the configuration. */
+    private long lastConfChangeIndex;
+
     /**
      * The last view of the array, kept for reuse, because a batch is usually sent, stored and
      * applied as a whole.
@@ -67,6 +70,11 @@ final class UnstableLog {
 
     boolean hasEntries() {
         return count != 0;
+    }
+
+    /** Whether one of the entries may change the configuration. */
+    boolean mayHaveConfChange() {
+        return U64.ge(lastConfChangeIndex, offset);
     }
 
     @Nullable Snapshot snapshot() {
@@ -213,6 +221,7 @@ final class UnstableLog {
         offset = restored.index() + 1;
         offsetInProgress = offset;
         keepFirst(0);
+        lastConfChangeIndex = 0;
         snapshot = restored;
         snapshotInProgress = false;
     }
@@ -220,6 +229,7 @@ final class UnstableLog {
     /** Appends entries. They replace existing entries from their first index on. */
     void truncateAndAppend(List<Entry> entries) {
         long from = entries.get(0).index();
+        lastConfChangeIndex = U64.min(lastConfChangeIndex, from - 1);
         if (from == offset + count) {
             append(entries);
         } else if (U64.le(from, offset)) {
@@ -250,7 +260,11 @@ final class UnstableLog {
         }
         int at = start + count;
         for (int i = 0; i < added; i++) {
-            array[at + i] = entries.get(i);
+            Entry entry = entries.get(i);
+            array[at + i] = entry;
+            if (entry.type() != EntryType.NORMAL) {
+                lastConfChangeIndex = entry.index();
+            }
         }
         count += added;
     }

@@ -85,7 +85,10 @@ final class VoterLag {
     }
 
     private static boolean willSoonHave(Progress voter, long index) {
+        // The bytes in flight leave out those that wait for the disk of a voter that is ahead of
+        // it.
         return U64.gt(voter.next(), index)
+                && !voter.isAheadOfDisk()
                 && voter.bytesInFlight() <= voter.bytesAckedRecently() + EXTRA_BYTES_MAX;
     }
 }

@@ -24,6 +24,9 @@ final class PlantedBugs {
         VOTES_TWICE(Elections.class, "canVoteFor"),
         LOG_CHECK_IGNORED_IN_VOTE(RaftLog.class, "isUpToDate"),
         UNSYNCED_ENTRY_APPLIED(RaftLog.class, "maxAppliableIndex"),
+        UNSTORED_ENTRY_OF_NEW_TERM_APPLIED(NodeOutput.class, "isStoredUpToThisTerm"),
+        UNSTORED_CONF_CHANGE_APPLIED(UnstableLog.class, "mayHaveConfChange"),
+        REPORTED_COMMIT_COUNTS_AS_STORED(Progress.class, "recordReportedCommit"),
         ACKNOWLEDGED_BEFORE_SYNC(Raft.class, "waitsForAppend"),
         VOTED_BEFORE_SYNC(Raft.class, "waitsForAppend"),
         VOTE_NOT_STORED(Raft.class, "hardState"),
@@ -116,6 +119,18 @@ final class PlantedBugs {
 
     static long unsyncedEntryApplied(RaftLog log, boolean allowUnstable) {
         return log.committed();
+    }
+
+    static boolean unstoredEntryOfNewTermApplied(NodeOutput output) {
+        return true;
+    }
+
+    static boolean unstoredConfChangeApplied(UnstableLog log) {
+        return false;
+    }
+
+    static void reportedCommitCountsAsStored(Progress progress, long commit) {
+        var _ = progress.maybeUpdate(commit);
     }
 
     static boolean acknowledgedBeforeSync(Raft raft, MessageType type) {

@@ -33,8 +33,9 @@ import java.util.function.LongPredicate;
  *
  * <p>Also: a quorum elects each leader. A leader only commits entries from its own term that a
  * quorum has stored, and so does a follower that is the first to commit one. Terms, votes, commit
- * indexes and applied indexes never go back. Promises are stored before they are sent. Only stored
- * entries are applied. A read's index is never lower than what was committed when the read began.
+ * indexes and applied indexes never go back. Promises are stored before they are sent. An applied
+ * entry is stored, or continues the stored log. A read's index is never lower than what was
+ * committed when the read began.
  */
 final class SafetyChecks {
     /** Finds a member's disk. */
@@ -302,10 +303,20 @@ final class SafetyChecks {
         }
     }
 
-    /** An entry is about to be applied. It must be in the member's stored log. */
-    void applying(SimMember member, Entry entry) {
+    /**
+     * An entry is about to be applied. It must be in the member's stored log. If the member may
+     * apply unstored entries, a normal one may instead follow the end of that log, in the same
+     * term.
+     */
+    void applying(SimMember member, Entry entry, boolean appliesUnstored) {
         MemoryStorage storage = member.storage();
         if (entry.index() < storage.firstIndex()) {
+            return;
+        }
+        if (appliesUnstored
+                && entry.type() == EntryType.NORMAL
+                && entry.index() > storage.lastIndex()
+                && termOf(storage, storage.lastIndex()) == entry.term()) {
             return;
         }
         if (entry.index() > storage.lastIndex() || termOf(storage, entry.index()) != entry.term()) {

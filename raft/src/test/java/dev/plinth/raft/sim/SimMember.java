@@ -74,6 +74,7 @@ final class SimMember {
 
     // Work in progress, depending on the mode.
     private @Nullable NodeOutput output;
+    private boolean appliesUnstored;
     private @Nullable Ready working;
     private boolean leaderAtReady;
     private final Deque<Message> appendQueue = new ArrayDeque<>();
@@ -216,6 +217,10 @@ final class SimMember {
             bootstrap();
         }
         output = options.asyncStorageWrites() && options.seed() % 2 == 0 ? raw().output() : null;
+        appliesUnstored = output != null && options.seed() % 8 != 0;
+        if (output != null && appliesUnstored) {
+            output.allowApplyingUnstored();
+        }
         pump();
         later(1 + random.nextLong(tickMicros), this::tick);
     }
@@ -323,6 +328,9 @@ final class SimMember {
 
     private void tick() {
         raw().tick();
+        if (output != null) {
+            output.setDiskSlow(appendQueue.size() > 1);
+        }
         pump();
         later(tickMicros, this::tick);
     }
@@ -657,7 +665,7 @@ final class SimMember {
                     "applied in order",
                     "member " + id + " applies " + entry + " after index " + applied);
         }
-        simulation.checks().applying(this, entry);
+        simulation.checks().applying(this, entry, appliesUnstored);
         applied = entry.index();
         hash = hash * 31 + SafetyChecks.contentHash(entry);
         if (entry.type() != EntryType.NORMAL) {
