@@ -365,6 +365,8 @@ public final class Compactor {
             // Pause if a thread waits for the apply lock. Otherwise, the next step would take the
             // lock again before that thread is awake.
             isPausing = compactIndex(job);
+        } else if (job.nextBucketKey == null) {
+            startScan(job, backend());
         } else if (scanStep(job)) {
             finish(job);
         } else {
@@ -392,18 +394,17 @@ public final class Compactor {
             state.backend().endMaintenance();
         }
         if (job.nextIndexKey == null) {
-            startScan(job, state.backend());
+            // Make a save due, because the saved index still has the removed revisions.
+            Objects.requireNonNull(savedIndex).onIndexCompacted();
         }
         return hasDelayedOthers;
     }
 
     private void startScan(Job job, Backend backend) {
-        job.nextBucketKey = new byte[RevisionKey.PUT_BYTES]; // all zeros: before the first entry
-        // Make a save due, because the saved index still has the removed revisions.
-        Objects.requireNonNull(savedIndex).onIndexCompacted();
         // The data to delete must be in the page store, and so must the record that this compaction
         // was accepted.
         backend.flush();
+        job.nextBucketKey = new byte[RevisionKey.PUT_BYTES]; // all zeros: before the first entry
         // Until this is unpinned, the memory of the published state is not reused.
         int ticket = backend.epochs().pin();
         try {

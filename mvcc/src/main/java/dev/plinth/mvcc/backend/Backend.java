@@ -209,7 +209,8 @@ public final class Backend implements AutoCloseable {
         applyingTerm = term;
     }
 
-    private boolean isBufferFull() {
+    /** Whether the next {@link #beginEntry} will flush first. */
+    public boolean isBufferFull() {
         return revisions.bufferedBytes() > bufferBytesMax.getAsLong();
     }
 
@@ -227,6 +228,16 @@ public final class Backend implements AutoCloseable {
      */
     public void limitBuffer(LongSupplier bytesMax) {
         bufferBytesMax = bytesMax;
+    }
+
+    /**
+     * Keeps the file from getting ahead of the write-ahead log, for a caller that applies entries
+     * before it has stored them. Before each flush writes, it calls {@code await} with the index of
+     * its last entry, without the apply lock. That call must return only when the log has stored
+     * this entry. If it throws, so does the flush, and the next flush tries again.
+     */
+    public void awaitLogWith(LongConsumer await) {
+        flusher.awaitLogWith(await);
     }
 
     /**

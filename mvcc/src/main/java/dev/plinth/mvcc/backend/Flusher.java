@@ -35,6 +35,9 @@ final class Flusher {
 
     private volatile LongConsumer checkpointListener = index -> {};
 
+    /** See {@link Backend#awaitLogWith}. */
+    private volatile LongConsumer awaitLog = index -> {};
+
     /** Index of the last raft entry that is in the file. Guarded by the flush lock. */
     private long flushedIndex;
 
@@ -99,6 +102,7 @@ final class Flusher {
                 batch.consistentIndex,
                 flushedIndex);
         unfinishedBatch = batch;
+        awaitLog.accept(batch.consistentIndex);
         batch.commit(database);
         flushedIndex = batch.consistentIndex;
         requestCheckpoint();
@@ -219,6 +223,10 @@ final class Flusher {
 
     long durableConsistentIndex() {
         return durableConsistentIndex;
+    }
+
+    void awaitLogWith(LongConsumer await) {
+        awaitLog = await;
     }
 
     void setCheckpointListener(LongConsumer listener) {
