@@ -47,4 +47,9 @@ public interface AgentRunner {
     default boolean hasFailed() {
         return false;
     }
+
+    /** Whether the agents get their turns while the calling thread waits for one of them. */
+    default boolean runsAgentsMeanwhile() {
+        return !hasFailed();
+    }
 }

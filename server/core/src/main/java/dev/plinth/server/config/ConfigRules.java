@@ -292,6 +292,7 @@ public final class ConfigRules {
                 flags.numberOr("snapshot-catchup-bytes", /* valueForAuto= */ 0),
                 catchesUpFromDisk(),
                 flags.bool("one-round-trip"),
+                flags.bool("hide-slow-disk"),
                 flags.bool("allow-suspect-snapshots"));
     }
 

@@ -515,6 +515,11 @@ public final class FlagTable {
                 "Let followers learn of commits and confirm reads by themselves, which saves a"
                         + " round trip between members.");
         bool(
+                "hide-slow-disk",
+                "true",
+                "Serve entries that a majority has stored before this member's disk has them, and"
+                        + " send clients to other members if the disk stays behind.");
+        bool(
                 "replica",
                 "false",
                 "If this member is a learner, serve the whole client API and never ask for a vote.");

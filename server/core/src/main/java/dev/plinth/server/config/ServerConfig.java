@@ -290,6 +290,7 @@ public record ServerConfig(
      * @param catchUpBytes maximum size of these entries; 0 for a fraction of the heap
      * @param catchesUpFromDisk whether older entries for slow followers come from the files
      * @param isOneRoundTrip whether followers learn of commits and confirm reads by themselves
+     * @param hidesSlowDisk whether this member applies committed entries before it has stored them
      * @param allowsSuspectSnapshots whether this member may send its snapshot even if the alarm
      *     CORRUPT says that its keys may be wrong. It then sends it only to a voter that is needed
      *     for a quorum
@@ -304,6 +305,7 @@ public record ServerConfig(
             long catchUpBytes,
             boolean catchesUpFromDisk,
             boolean isOneRoundTrip,
+            boolean hidesSlowDisk,
             boolean allowsSuspectSnapshots) {
         public int electionTicks() {
             return (int) (electionMillis / tickMillis);

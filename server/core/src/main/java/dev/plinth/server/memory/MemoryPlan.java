@@ -115,6 +115,14 @@ public record MemoryPlan(long heapBytes, boolean hasKeyspaces) {
         return bufferBytes(FULL_WRITE_BUFFER_BYTES);
     }
 
+    /**
+     * How far a member may run ahead of its disk. The entries that it has not stored stay in the
+     * log, of which a leader gives half to its own clients, and their changes in the write buffer.
+     */
+    public long unstoredBytes() {
+        return Math.min(logBytes() / 2, writeBufferBytes());
+    }
+
     /** The heap for the entry that is being decoded and applied. */
     long txnBytes() {
         return Math.max(Math.min(heapBytes / 10, 16L << 20), heapBytes / 32);

@@ -24,6 +24,7 @@ class ElectionFlagsTest {
     private final List<Message> sent = new ArrayList<>();
     private long nanos = 1_000 * MILLI;
     private ShortcutStatus shortcuts = ShortcutStatus.IN_USE;
+    private long unstoredBytesMax;
 
     private final Clock clock =
             new Clock() {
@@ -94,6 +95,7 @@ class ElectionFlagsTest {
             }
         }
         shortcuts = member.shortcuts();
+        unstoredBytesMax = member.member().disk().unstoredBytesMax();
         member.drop();
         disk.endProcess();
         return (nanos - begun) / MILLI;
@@ -113,6 +115,14 @@ class ElectionFlagsTest {
         assertThat(shortcuts).isEqualTo(ShortcutStatus.NOT_OFFERED);
         var _ = millisBeforeElection("--one-round-trip=false");
         assertThat(shortcuts).isEqualTo(ShortcutStatus.OFF);
+    }
+
+    @Test
+    void memberMayRunAheadOfItsDiskUnlessThatIsOff() throws Exception {
+        var _ = millisBeforeElection();
+        assertThat(unstoredBytesMax).isPositive();
+        var _ = millisBeforeElection("--hide-slow-disk=false");
+        assertThat(unstoredBytesMax).isZero();
     }
 
     @Test

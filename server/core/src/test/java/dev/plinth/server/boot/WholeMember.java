@@ -683,6 +683,7 @@ public final class WholeMember {
         consensus.close();
         raft.stop();
         try {
+            var _ = rules.runOn(Loop.WAL, this::storeAppliedEntries);
             store().compactor().saveIndexForStart();
             if (backend().damage() == null) {
                 backend().forceCommit();
@@ -692,6 +693,11 @@ public final class WholeMember {
             // A server logs this, and stops its other parts.
         }
         parts.close();
+    }
+
+    private int storeAppliedEntries() {
+        consensus.storeAppliedEntries();
+        return 0;
     }
 
     /** Frees the member's resources after its disk has lost power. */

@@ -11,7 +11,7 @@ final class RaftTimesTest {
     void shortestLeaseIsThatOfEtcd(long tickMillis, long electionMillis, long seconds) {
         ServerConfig.Raft raft =
                 new ServerConfig.Raft(
-                        tickMillis, electionMillis, true, true, 1, 1, 0, true, true, false);
+                        tickMillis, electionMillis, true, true, 1, 1, 0, true, true, true, false);
         assertThat(raft.minLeaseSeconds()).isEqualTo(seconds);
     }
 }

@@ -27,6 +27,7 @@ final class MemoryPlanTest {
                     "heapBytes",
                     "bufferBytes",
                     "txnItemsMax",
+                    "unstoredBytes",
                     // Parts of the shared memory, which MemoryBudget adds up.
                     "leaseBytes",
                     "settingBytes",
@@ -186,5 +187,13 @@ final class MemoryPlanTest {
         MemoryPlan plan = new MemoryPlan(24 * MIB);
         assertThat(plan.budgetBytes()).isEqualTo(16 * MIB);
         assertThat(plan.withKeyspaces().budgetBytes()).isGreaterThan(10 * MIB);
+    }
+
+    /** A container of 512 MiB has this heap. The last tenth of the bound is a reserve. */
+    @Test
+    void memberCanRunAheadOfItsDiskForTenSecondsOfABusyControlPlane() {
+        long entryBytes = (4 << 10) + 400;
+        assertThat(new MemoryPlan(116L << 20).unstoredBytes() * 9 / 10)
+                .isGreaterThan(10 * 150 * entryBytes);
     }
 }

@@ -28,6 +28,7 @@ public final class CommittedLog {
     private final Map<Long, Committed> byRequest = new HashMap<>();
     private final Map<Long, Long> revisions = new TreeMap<>();
     private final Map<Place, Long> loggedNanos = new HashMap<>();
+    private final Map<Place, Entry> logged = new HashMap<>();
 
     private final TreeMap<Long, Long> electedNanos = new TreeMap<>();
     private final Quorums quorums = new Quorums();
@@ -59,7 +60,14 @@ public final class CommittedLog {
 
     /** Records that a member appended an entry to its log. */
     void logged(Entry entry, long now) {
-        loggedNanos.putIfAbsent(new Place(entry.index(), entry.term()), now);
+        Place place = new Place(entry.index(), entry.term());
+        loggedNanos.putIfAbsent(place, now);
+        logged.putIfAbsent(place, entry);
+    }
+
+    /** The entry that any member has appended with this index and term; null if none has. */
+    @Nullable Entry loggedAt(long index, long term) {
+        return logged.get(new Place(index, term));
     }
 
     /**

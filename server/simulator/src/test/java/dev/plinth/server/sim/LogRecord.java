@@ -62,6 +62,12 @@ public final class LogRecord {
         return found != null && found.isDurable && found.entry.term() == entry.term();
     }
 
+    /** Whether an entry with this index, or a snapshot that covers it, is durable. */
+    boolean isDurableUpTo(long index) {
+        Kept found = kept.get(index);
+        return index <= durableSnapshot || (found != null && found.isDurable);
+    }
+
     /** Called after a start, with the entries that recovery has read and synced. */
     public void found(List<Entry> entries) {
         unsynced.clear();

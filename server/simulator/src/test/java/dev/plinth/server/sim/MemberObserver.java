@@ -19,6 +19,7 @@ public final class MemberObserver {
     private final SimulatedClock clock;
     private final SimulationOptions options;
     private long seenApplied;
+    private long seenStored;
     private long leaderExpectedUntil;
 
     public MemberObserver(
@@ -39,6 +40,7 @@ public final class MemberObserver {
         this.clock = clock;
         this.options = options;
         this.seenApplied = member.backend().get().consistentIndex();
+        this.seenStored = member.consensus().member().storedIndex();
     }
 
     /** The last applied entry that is recorded. */
@@ -58,6 +60,7 @@ public final class MemberObserver {
         }
         long applied = member.consensus().member().appliedIndex();
         committed.quorums().applied(applied, member.membership().view());
+        checkStoredIndex();
         // A stalled member may have applied a part of the next entry.
         if (applied == member.backend().get().consistentIndex()
                 && member.consensus().member().damage() == null) {
@@ -67,6 +70,16 @@ public final class MemberObserver {
             recordApplied(applied);
             committed.reached(index, applied, member.store().currentRevision());
         }
+    }
+
+    /** Automatic actions take this index as proof that the member's disk works. */
+    private void checkStoredIndex() {
+        long stored = member.consensus().member().storedIndex();
+        if (stored > seenStored && !record.isDurableUpTo(stored)) {
+            throw new Violation(
+                    "stored", "member %d reports entry %d as stored".formatted(index, stored));
+        }
+        seenStored = Math.max(seenStored, stored);
     }
 
     /** An etcd refuses no call for lack of a leader within an election timeout of having one. */
@@ -85,6 +98,10 @@ public final class MemberObserver {
     public void recordApplied(long applied) {
         while (seenApplied < applied) {
             Entry entry = record.entry(++seenApplied);
+            if (entry == null) {
+                // A member that is ahead of its log applies only entries of the current term.
+                entry = committed.loggedAt(seenApplied, member.backend().get().consistentTerm());
+            }
             if (entry != null) {
                 committed.applied(index, entry);
             }

@@ -45,8 +45,9 @@ final class MemoryCheck {
 
     /** Call this before entries are appended to the log. */
     void appending(List<Entry> entries) {
-        List<Entry> backlog =
-                record.between(member.member().appliedIndex(), entries.getFirst().index());
+        // The entries of the batch that is being written have waited in memory together.
+        long finished = Math.min(member.member().appliedIndex(), member.member().storedIndex());
+        List<Entry> backlog = record.between(finished, entries.getFirst().index());
         long dataBytes = 0;
         for (Entry entry : backlog) {
             dataBytes += entry.dataLength();
@@ -57,7 +58,7 @@ final class MemoryCheck {
                 member.member().leaderId() == member.member().memberId()
                         && entries.stream().allMatch(entry -> entry.dataLength() == 0);
         if (!isFirstOfLeader) {
-            require("entries that are not applied", dataBytes, limitBytes + foundBytes);
+            require("entries that are not applied and stored", dataBytes, limitBytes + foundBytes);
         }
         largestBacklogBytes = Math.max(largestBacklogBytes, sizeOf(backlog) + sizeOf(entries));
 

@@ -351,7 +351,20 @@ public final class Nemesis {
     }
 
     private void hang() {
-        victim().stalls().hangNextSync(random.nextLong(4 * options.electionNanos()));
+        SimulatedMember victim = victim();
+        long nanos = random.nextLong(4 * options.electionNanos());
+        victim.stalls().hangNextSync(nanos);
+        if (options.faults().crash() && random.nextInt(3) == 0) {
+            // The member has then applied entries that its log lacks.
+            time.after(
+                    random.nextLong(nanos + 1),
+                    () -> {
+                        if (!isOver) {
+                            victim.end(anyEnd());
+                            restartLater(victim);
+                        }
+                    });
+        }
     }
 
     /**

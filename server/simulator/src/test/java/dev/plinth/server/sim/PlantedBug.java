@@ -132,6 +132,42 @@ public enum PlantedBug {
                     "tick",
                     atStart(CodeBuilder::return_))),
 
+    /** A flush does not wait for the log, so a crash can leave the database ahead of it. */
+    DATABASE_AHEAD_OF_LOG(
+            in(
+                    "dev.plinth.server.replication.consensus.StoredIndex",
+                    "await",
+                    atStart(CodeBuilder::return_))),
+
+    /** A member applies unstored entries while its disk has an older leader's in their place. */
+    UNSTORED_ENTRY_OF_NEW_TERM_APPLIED(
+            in("dev.plinth.raft.NodeOutput", "isStoredUpToThisTerm", returningTrue())),
+
+    /** A member that is ahead of its disk drops entries from memory that it has not stored. */
+    UNSTORED_ENTRIES_TRIMMED(
+            in(LogTruncator.class, "trim", withResultOf("lastIndex", Long.MAX_VALUE))),
+
+    /** The memory limit forgets an entry when it is applied, although it waits for the disk. */
+    UNSTORED_ENTRIES_NOT_COUNTED(
+            in(
+                    "dev.plinth.server.replication.proposals.ApplyBacklog",
+                    "finishedIndex",
+                    calling("storedIndex", "appliedIndex"))),
+
+    /** A member reports applied entries as stored, and so proves that its hung disk works. */
+    APPLIED_REPORTED_AS_STORED(
+            in(
+                    "dev.plinth.server.replication.consensus.RaftLoop",
+                    "storedCommitIndex",
+                    calling("min", "max"))),
+
+    /** The apply loop waits for the log with a full write buffer, and so holds a shared thread. */
+    APPLY_LOOP_WAITS_FOR_LOG(
+            in(
+                    "dev.plinth.server.replication.consensus.ApplyLoop",
+                    "isAllStoredOrWake",
+                    returningTrue())),
+
     /** A leader that stops takes the cold voters for the warm ones. */
     COLD_SUCCESSOR_CHOSEN(
             in(

@@ -289,6 +289,7 @@ final class ServerSimulation {
             }
             applied.add(member.up().member().appliedIndex());
             applied.add(member.up().member().committedIndex());
+            applied.add(member.up().member().storedIndex());
         }
         return applied.size() == 1 && applied.first() == committed.lastIndex();
     }

@@ -12,6 +12,7 @@ import dev.plinth.server.boot.formation.ClusterPlan;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.replication.consensus.EntryLog;
+import dev.plinth.server.replication.consensus.StoredIndex.NotStoredException;
 import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.sim.files.DirectoryCheck;
 import dev.plinth.server.sim.process.EndedException;
@@ -438,6 +439,7 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
         batchEnd = observer.seenApplied();
         memory = new MemoryCheck(index, started, record, options);
         forwarded = new ForwardedCheck(index, started, clock, options);
+        options.writeBufferBytes().ifPresent(bytes -> started.backend().limitBuffer(() -> bytes));
         started.afterEachBatch(() -> afterBatch(ownLife));
         time.tell(() ->
                 "member %d: started, applied %d, revision %d"
@@ -596,6 +598,9 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
             throw e;
         } catch (EndedException e) {
             return;
+        } catch (NotStoredException e) {
+            // A real thread would wait for the log, and this one cannot.
+            time.after(Stalls.LOG_POLL_NANOS, () -> call(forLife, work));
         } catch (RuntimeException | Error e) {
             failed(forLife, e);
             return;
@@ -667,11 +672,24 @@ public final class SimulatedMember implements SimulatedNetwork.Slot, LoopSchedul
         int ownLife = life;
         Agent agent = up().agent(loop);
         int[] done = new int[1];
-        run(ownLife, () -> done[0] = agent.doWork());
+        run(ownLife, () -> done[0] = doWork(loop, agent));
         if (ownLife == life && done[0] > 0) {
             time.fact(1000L * loop.name().hashCode() + index, done[0], observer().seenApplied());
         }
         return done[0];
+    }
+
+    private int doWork(Loop loop, Agent agent) {
+        try {
+            return agent.doWork();
+        } catch (NotStoredException e) {
+            if (loop != Loop.COMMITTER && loop != Loop.COMPACTOR) {
+                throw new Violation("the loop " + loop + " waits for the log", e);
+            }
+            LoopSchedule loops = Objects.requireNonNull(schedule);
+            time.after(Stalls.LOG_POLL_NANOS, () -> loops.wake(loop));
+            return 0;
+        }
     }
 
     @Override

@@ -4,6 +4,7 @@ import dev.plinth.server.boot.WholeMember.Limits;
 import dev.plinth.server.sim.availability.TwinSimulation;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.random.RandomGenerator;
 import java.util.random.RandomGeneratorFactory;
 
@@ -238,6 +239,14 @@ public record SimulationOptions(
         return seed > 400 && generator(seed, 80).nextBoolean();
     }
 
+    /** A limit that makes the apply loop flush, or pause for the log; empty for a server's. */
+    OptionalLong writeBufferBytes() {
+        RandomGenerator random = generator(seed, 82);
+        return seed > 400 && faults.hang() && random.nextInt(3) == 0
+                ? OptionalLong.of(random.nextInt(4_000))
+                : OptionalLong.empty();
+    }
+
     /** Whether slow links are among the faults. */
     boolean hasSlowLinks() {
         return members > 1 && generator(seed, 12).nextInt(3) == 0;
@@ -270,6 +279,7 @@ public record SimulationOptions(
                 "--snapshot-catchup-entries=" + catchUpEntries,
                 "--snapshot-catchup-bytes=" + catchUpBytes,
                 "--one-round-trip=" + (generator(seed, 900 + member).nextDouble() < oneRoundTrip),
+                "--hide-slow-disk=" + (generator(seed, 950 + member).nextInt(10) != 0),
                 "--catch-up-from-disk=" + catchesUpFromDisk,
                 "--compaction-batch-limit=" + compactionBatch,
                 "--wal-write-path=" + writePath);

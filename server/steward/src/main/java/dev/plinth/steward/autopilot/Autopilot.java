@@ -105,7 +105,7 @@ public final class Autopilot implements Reconciler {
     public Report.AutopilotInfo report(LocalState here) {
         return new Report.AutopilotInfo(
                 here.selfId(),
-                here.appliedIndex(),
+                Math.min(here.appliedIndex(), here.storedIndexes().getOrDefault(here.selfId(), 0L)),
                 here.space().hasRoom(),
                 leaderPriority,
                 diskSpeed.typicalNanos(),

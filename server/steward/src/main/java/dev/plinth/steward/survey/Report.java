@@ -165,6 +165,8 @@ public sealed interface Report {
     /**
      * What a member's autopilot tells the others.
      *
+     * @param appliedIndex the last entry that it has applied and stored. All releases take this as
+     *     proof that its disk works
      * @param hasRoom whether its database is far enough below the quota to end a NOSPACE alarm
      * @param priority its {@code --leader-priority}
      * @param syncNanos how long a sync of its log typically takes; 0 if unknown

@@ -94,7 +94,7 @@ public record Survey(LocalState here, boolean hasQuorum, long recentIndex, Repor
                         .filter(indexes -> indexes.containsKey(id))
                         .map(indexes -> indexes.get(id));
         // Release 0.4.0 reports no stored indexes, but its autopilot reports the applied index.
-        // That is a lower bound, because a member applies only what it has stored.
+        // That is a lower bound, because it counts only stored entries.
         Stream<Long> applied =
                 autopilots()
                         .filter(autopilot -> autopilot.memberId() == id)

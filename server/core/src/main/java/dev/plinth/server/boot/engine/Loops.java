@@ -124,15 +124,35 @@ public final class Loops {
                 inlineWaker(raft, agents.raft()::doWorkInline, eventLoops),
                 wal,
                 inlineWaker(apply, agents.apply()::doWorkInline, eventLoops));
+        consensus.walWriter().stored().allowWaitingWhile(runner::runsAgentsMeanwhile);
         parts.onClose("apply turns of other threads", apply::stop);
         // They stop in the reverse order: first raft, which gives work to the others.
-        for (Driver loop : List.of(committer, compactor, watches, applyDriver, walDriver)) {
+        for (Driver loop : List.of(committer, compactor, watches, applyDriver)) {
             loop.start();
             parts.onClose("loop", loop);
         }
+        // Those loops may be waiting for the log, so it is completed before they stop.
+        parts.onClose(
+                "end of the log",
+                () -> {
+                    if (!runner.hasFailed()) {
+                        storeRestOfLog(consensus);
+                    }
+                });
+        walDriver.start();
+        parts.onClose("loop", walDriver);
         parts.onClose("raft turns of other threads", raft::stop);
         raftDriver.start();
         parts.onClose("loop", raftDriver);
+    }
+
+    private void storeRestOfLog(Consensus consensus) {
+        try {
+            consensus.storeAppliedEntries();
+        } catch (RuntimeException e) {
+            // This also ends the waits for the log.
+            runner.agentFailed(consensus.walWriter().name(), e);
+        }
     }
 
     /** Starts another agent, and returns a task that wakes it. The agent stops with the member. */

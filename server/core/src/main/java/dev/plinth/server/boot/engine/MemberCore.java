@@ -458,6 +458,7 @@ public record MemberCore(
                                     .setTotalSource(plan::proposalBytes)
                                     .setSharedTotalSource(plan.withKeyspaces()::proposalBytes),
                             logQuota,
+                            raft.hidesSlowDisk() ? plan.unstoredBytes() : 0,
                             new LogTruncator.Settings(
                                     engine.membership().localId(),
                                     raft.snapshotCount(),

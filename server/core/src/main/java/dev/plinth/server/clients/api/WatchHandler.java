@@ -36,6 +36,7 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
@@ -73,6 +74,7 @@ final class WatchHandler implements Call.Handler {
     private final LeaderMonitor leaderMonitor;
     private final Callers callers;
     private final CallObservers observers;
+    private final Set<Stream> openStreams = ConcurrentHashMap.newKeySet();
 
     WatchHandler(ServiceContext context, LeaderMonitor leaderMonitor, Callers callers) {
         this.streams =
@@ -95,10 +97,31 @@ final class WatchHandler implements Call.Handler {
         this.context = context;
 
         this.leaderMonitor = leaderMonitor;
+        context.state().member().whileStuck(this::sendStreamsAway);
+    }
+
+    /**
+     * Ends all streams, because this member gets no more events. After this error, clients resume
+     * their watches at another endpoint. After "no leader", an API server would list again.
+     */
+    private void sendStreamsAway() {
+        if (openStreams.isEmpty()) {
+            return;
+        }
+        Status status = EtcdError.SENT_AWAY.status();
+        try {
+            context.threads().timer().execute(() -> openStreams.forEach(each -> each.fail(status)));
+        } catch (RejectedExecutionException _) {
+            // The member stops, which ends the streams too.
+        }
     }
 
     @Override
     public Call.Listener start(Call call) {
+        if (context.state().member().disk().isStuck()) {
+            call.close(EtcdError.SENT_AWAY.status());
+            return Call.Listener.NONE;
+        }
         Stream receiver = new Stream(call);
         receiver.start(CallGuard.requiresLeader(call.headers()));
         call.sendHeaders();
@@ -188,6 +211,7 @@ final class WatchHandler implements Call.Handler {
          */
         void start(boolean wantsLeader) {
             observers.addWatchStream(this);
+            openStreams.add(this);
             if (wantsLeader) {
                 leaveLeaderMonitor =
                         leaderMonitor.register(() -> fail(EtcdError.NO_LEADER.status()));
@@ -215,6 +239,7 @@ final class WatchHandler implements Call.Handler {
                 hasEnded = true;
                 streams.add(-1);
                 observers.removeWatchStream(this);
+                openStreams.remove(this);
             }
             leaveLeaderMonitor.run();
             stopTimer();

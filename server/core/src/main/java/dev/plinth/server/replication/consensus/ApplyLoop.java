@@ -39,11 +39,17 @@ import org.jspecify.annotations.Nullable;
  * to skip or reject the entry would make this member differ from the others. The member keeps
  * running, with the state that it had before the entry.
  *
+ * <p>Entries may get here before this member has stored them, but no flush can pass the {@link
+ * StoredIndex}. So if the write buffer is full or a checkpoint is due, the loop <em>pauses</em>
+ * until the log has all applied entries. It does not block meanwhile, because keyspaces share its
+ * thread.
+ *
  * <p>One call of {@link #doWork} is a <em>turn</em>. An <em>inline turn</em> is a short one that
  * another thread runs in place of the loop's own, to save a thread switch.
  */
 public final class ApplyLoop implements Agent {
-    private static final int QUEUE_MAX = 1 << 14;
+    /** Raft hands over 1 MiB of entries at most, and each of them may be a batch of its own. */
+    private static final int QUEUE_MAX = 1 << 16;
 
     /**
      * Tells the rest of the member what applied entries have changed. Called on the apply loop,
@@ -90,6 +96,7 @@ public final class ApplyLoop implements Agent {
     private final SnapshotInstaller installer;
     private final Membership membership;
     private final AppliedIndex appliedIndex;
+    private final StoredIndex storedIndex;
     private final Log log;
     private final RaftInbox inbox;
 
@@ -107,6 +114,14 @@ public final class ApplyLoop implements Agent {
      * #pendingInstall}. The log writer hands over only one snapshot at a time.
      */
     private final MpscQueue<List<Entry>> queue = new MpscQueue<>(QUEUE_MAX);
+
+    /** The rest of the batch in which the loop has paused. It goes before the queue. */
+    private @Nullable List<Entry> unfinishedBatch;
+
+    private boolean isCheckpointDue;
+
+    /** The last entry that the raft loop has handed over. */
+    private volatile long enqueuedIndex;
 
     private volatile @Nullable PendingInstall pendingInstall;
 
@@ -145,6 +160,7 @@ public final class ApplyLoop implements Agent {
             Backend backend,
             Membership membership,
             AppliedIndex appliedIndex,
+            StoredIndex storedIndex,
             RaftInbox inbox,
             @Nullable InlineApplyLimits inlineLimits,
             MemberChanges memberChanges,
@@ -158,7 +174,10 @@ public final class ApplyLoop implements Agent {
         this.installer = installer;
         this.membership = membership;
         this.appliedIndex = appliedIndex;
+        this.storedIndex = storedIndex;
         this.onBatch = onBatch;
+        storedIndex.connect(appliedIndex.get(), () -> waker.wake());
+        backend.awaitLogWith(storedIndex::await);
         this.log = log;
         if (appliedIndex.get() > 0) {
             membership.presumeDisputedEntry();
@@ -196,6 +215,16 @@ public final class ApplyLoop implements Agent {
      * through the {@link #waker}.
      */
     void enqueue(List<Entry> entries) {
+        enqueuedIndex = entries.getLast().index();
+        offer(entries);
+    }
+
+    /** The last entry that was handed over. Any thread. */
+    long enqueuedIndex() {
+        return enqueuedIndex;
+    }
+
+    private void offer(List<Entry> entries) {
         if (!queue.offer(entries)) {
             throw new IllegalStateException("the apply loop's queue is full: " + queue.size());
         }
@@ -204,13 +233,13 @@ public final class ApplyLoop implements Agent {
     /** Replaces the state with a leader's snapshot, after all work that was handed over earlier. */
     void install(Snapshot snapshot, Runnable done) {
         pendingInstall = new PendingInstall(snapshot, done);
-        enqueue(List.of());
+        offer(List.of());
         waker.wake();
     }
 
     /**
-     * Runs a task between two entries. It replaces an earlier task that has not run yet. Any
-     * thread.
+     * Runs a task between two entries, when the log has all applied ones. It replaces an earlier
+     * task that has not run yet. Any thread.
      */
     void runBetweenEntries(Runnable task) {
         pendingTask.set(task);
@@ -282,9 +311,27 @@ public final class ApplyLoop implements Agent {
         return appliedBytes;
     }
 
-    /** Makes everything applied so far durable. Only for the apply loop. */
+    /**
+     * Makes everything applied so far durable, before another entry is applied. That happens at
+     * once unless the log is behind. Only for the apply loop.
+     */
     void checkpoint() {
-        backend.forceCommit();
+        isCheckpointDue = !isAllStoredOrWake();
+        if (!isCheckpointDue) {
+            backend.forceCommit();
+        }
+    }
+
+    /** Whether the log has all applied entries. If not, its next write wakes this loop. */
+    private boolean isAllStoredOrWake() {
+        return storedIndex.reachedOrWake(backend.consistentIndex());
+    }
+
+    private boolean mustPause() {
+        return isCheckpointDue
+                || (backend.consistentIndex() > storedIndex.get()
+                        && backend.isBufferFull()
+                        && !isAllStoredOrWake());
     }
 
     /** Forgets terms and cluster states before the index. Any thread. */
@@ -328,6 +375,8 @@ public final class ApplyLoop implements Agent {
         int done = 0;
         for (List<Entry> next = queue.peek(); next != null && !isStalled; next = queue.peek()) {
             if (inlineLimits == null
+                    || unfinishedBatch != null
+                    || isCheckpointDue
                     || done + next.size() > InlineApplyLimits.ENTRIES_MAX
                     || !inlineLimits.admits(next)
                     || !backend.tryBeginEntries()) {
@@ -347,10 +396,14 @@ public final class ApplyLoop implements Agent {
     @Override
     public int doWork() {
         int done = 0;
+        if (isCheckpointDue) {
+            runUnlessDamaged(this::checkpoint);
+        }
         // Leave work that arrives in the meantime for the next turn. Otherwise a busy loop would
         // never reach the end of this turn, where the log in memory is trimmed.
-        for (int left = queue.size(); left > 0; left--) {
-            List<Entry> entries = queue.poll();
+        for (int left = queue.size() + (unfinishedBatch == null ? 0 : 1); left > 0; left--) {
+            List<Entry> entries = unfinishedBatch == null ? queue.poll() : unfinishedBatch;
+            unfinishedBatch = null;
             if (entries == null) {
                 break;
             }
@@ -365,6 +418,9 @@ public final class ApplyLoop implements Agent {
                 done++;
             } else {
                 done += applyAll(entries, /* isInline= */ false);
+                if (unfinishedBatch != null) {
+                    break;
+                }
             }
         }
         if (done > 0 && !isStalled) {
@@ -374,28 +430,40 @@ public final class ApplyLoop implements Agent {
                 stall(e);
             }
         }
-        return pendingTask.get() == null ? done : done + runPendingTask();
-    }
-
-    private int runPendingTask() {
-        Runnable task = pendingTask.getAndSet(null);
-        if (task != null && !isStalled && damage() == null) {
-            try {
-                task.run();
-            } catch (DatabaseException.Corrupted e) {
-                stall(e);
-            }
+        if (pendingTask.get() == null || !isAllStoredOrWake()) {
+            return done;
         }
-        return 1;
+        runUnlessDamaged(requireSet(pendingTask.getAndSet(null)));
+        return done + 1;
     }
 
-    private int applyAll(List<Entry> entries, boolean isInline) {
-        onBatch.accept(entries.getFirst().index());
+    private void runUnlessDamaged(Runnable task) {
+        if (isStalled || damage() != null) {
+            isCheckpointDue = false;
+            return;
+        }
+        try {
+            task.run();
+        } catch (DatabaseException.Corrupted e) {
+            stall(e);
+        }
+    }
+
+    /**
+     * Applies a batch, or as much of it as is possible before a pause. Returns how many entries.
+     */
+    private int applyAll(List<Entry> batch, boolean isInline) {
+        if (!isInline && mustPause()) {
+            unfinishedBatch = batch;
+            return 0;
+        }
+        onBatch.accept(batch.getFirst().index());
+        int count = 0;
         try {
             try {
-                for (int i = 0; i < entries.size(); i++) {
-                    applyEntry(entries.get(i));
-                }
+                do {
+                    applyEntry(batch.get(count++));
+                } while (count < batch.size() && (isInline || !mustPause()));
             } finally {
                 if (isInline) {
                     // Release the lock that tryBeginEntries() has taken.
@@ -404,7 +472,12 @@ public final class ApplyLoop implements Agent {
             }
         } catch (DatabaseException.Corrupted e) {
             stall(e);
-            return entries.size();
+            return batch.size();
+        }
+        List<Entry> entries = batch;
+        if (count < batch.size()) {
+            entries = batch.subList(0, count);
+            unfinishedBatch = batch.subList(count, batch.size());
         }
         releaseResponses.run();
         advanceApplied(entries.getLast().index());
@@ -444,6 +517,7 @@ public final class ApplyLoop implements Agent {
                 "the database of the snapshot at index %d holds entries up to index %d",
                 index,
                 installed.consistentIndex());
+        installed.awaitLogWith(storedIndex::await);
         backend = installed;
         appliedTerm = snapshot.term();
         ClusterView view = membership.view();

@@ -61,7 +61,10 @@ public final class Consensus implements AutoCloseable {
      *     itself when this member is the only voter
      * @param proposalQuota the memory limit for the proposals that wait to enter the log; forwarded
      *     proposals have a second limit of the same size
-     * @param backlogQuota the memory limit for the entries in the log that are not applied yet
+     * @param backlogQuota the memory limit for the entries in the log that are not yet applied and
+     *     stored
+     * @param unstoredBytesMax how far this member may apply entries before it has stored them, if
+     *     the quota allows as much; 0 for not at all
      * @param truncation when to take snapshots, and how much of the log to keep
      */
     public record Settings(
@@ -75,6 +78,7 @@ public final class Consensus implements AutoCloseable {
             boolean runsInlineWhenAlone,
             MemoryQuota proposalQuota,
             MemoryQuota backlogQuota,
+            long unstoredBytesMax,
             LogTruncator.Settings truncation) {}
 
     /**
@@ -167,6 +171,7 @@ public final class Consensus implements AutoCloseable {
     private final ForwardedProposals forwarded;
     private final RaftInbox inbox;
     private final Quiescence quiescence;
+    private final DiskMonitor disk;
     private final PeerInput peerInput;
     private final RaftLoop raftLoop;
     private final LogTruncator logTruncator;
@@ -217,6 +222,9 @@ public final class Consensus implements AutoCloseable {
         if (!recovered.firstMembers().isEmpty()) {
             node.bootstrap(recovered.firstMembers());
         }
+        if (settings.unstoredBytesMax() > 0) {
+            node.output().allowApplyingUnstored();
+        }
         ConfState confState = confState(recovered, membership.view());
         startedAsSoleVoter = confState.voters().equals(List.of(localId));
         RequestIds ids = new RequestIds(localId, clock.wallMillis());
@@ -260,6 +268,7 @@ public final class Consensus implements AutoCloseable {
                         parts.backend(),
                         membership,
                         applied,
+                        wal.stored(),
                         inbox,
                         inlineLimits,
                         memberChanges,
@@ -280,6 +289,14 @@ public final class Consensus implements AutoCloseable {
                         settings.proposalQuota(),
                         MessageReceiver.PROPOSAL_WAIT_NANOS_MAX,
                         log);
+        disk =
+                new DiskMonitor(
+                        node,
+                        wal,
+                        backlog,
+                        settings.tickNanos(),
+                        settings.electionTicks(),
+                        this::unstoredBytesMax);
         quiescence = new Quiescence(node, publisher, settings.electionTicks(), this::needsTicks);
         peerInput =
                 new PeerInput(
@@ -287,6 +304,7 @@ public final class Consensus implements AutoCloseable {
                         publisher,
                         wal,
                         backlog,
+                        disk,
                         forwarded,
                         new FastFailover(settings.isPreVote(), settings.electionTicks()),
                         removalShutdown,
@@ -309,7 +327,15 @@ public final class Consensus implements AutoCloseable {
                                 backlog,
                                 memberChanges,
                                 reads,
-                                quiescence),
+                                quiescence,
+                                disk,
+                                new BlockedCalls(
+                                        node,
+                                        disk,
+                                        proposals,
+                                        applied,
+                                        ids,
+                                        settings.electionTicks())),
                         new RaftOutput(
                                 node.output(),
                                 inbox,
@@ -347,6 +373,12 @@ public final class Consensus implements AutoCloseable {
                         raftLoop,
                         removalShutdown);
         registerListeners(hooks);
+    }
+
+    /** While stores share the memory, the quota of each can be smaller, and changes. */
+    private long unstoredBytesMax() {
+        long halfOfQuota = Math.max(1, settings.backlogQuota().limitBytes() / 2);
+        return Math.min(settings.unstoredBytesMax(), halfOfQuota);
     }
 
     /** Adds a listener for changes of the leader, term or role. Only before the loops start. */
@@ -390,6 +422,7 @@ public final class Consensus implements AutoCloseable {
                 || applied.hasWaiters()
                 || memberChanges.hasWaiters()
                 || removalShutdown.knowsOfRemoval()
+                || disk.status().isStalled()
                 || waiters.size() > 0;
     }
 
@@ -693,6 +726,17 @@ public final class Consensus implements AutoCloseable {
 
     public ConsensusMember member() {
         return member;
+    }
+
+    /**
+     * Stores all entries that the apply loop has got, so that the database can be flushed. Call
+     * this when the raft loop and the log writer have stopped.
+     */
+    public void storeAppliedEntries() {
+        boolean hasWork = true;
+        while (hasWork && wal.stored().get() < applyLoop.enqueuedIndex()) {
+            hasWork = wal.doWork() > 0;
+        }
     }
 
     /** Fails all waiters and rejects new requests. Stop the threads after this. */

@@ -8,6 +8,7 @@ import dev.plinth.raft.Status;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.leadership.LeaderWaits;
 import dev.plinth.server.replication.member.BarrierCallback;
+import dev.plinth.server.replication.member.DiskStatus;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.replication.member.Proposal;
 import dev.plinth.server.replication.member.RequestIds;
@@ -236,7 +237,17 @@ public final class ConsensusMember implements LocalMember {
 
     /** The last committed entry that is on this member's disk. */
     public long storedIndex() {
-        return Math.max(applied.get(), raft.appliableIndex());
+        return raft.storedCommitIndex();
+    }
+
+    @Override
+    public DiskStatus disk() {
+        return raft.diskStatus();
+    }
+
+    @Override
+    public void whileStuck(Runnable action) {
+        raft.whileStuck(action);
     }
 
     @Override
@@ -334,10 +345,9 @@ public final class ConsensusMember implements LocalMember {
         }
         int gapMax = proposal.isPriority() ? PRIORITY_GAP_MAX : APPLY_GAP_MAX;
         long indexMax = applied.get() + gapMax;
-        // The appliable index counts only the committed entries that are already on this member's
-        // disk.
+        // Entries that wait for the disk have a limit of their own.
         if (raft.committedIndex() > indexMax
-                && raft.appliableIndex() > indexMax
+                && raft.storedCommitIndex() > indexMax
                 && !proposal.isProbe()) {
             proposal.failed(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
             return;

@@ -232,7 +232,8 @@ public final class LogTruncator {
      * Takes a snapshot that cannot wait for a checkpoint. Call this after the entries of a turn.
      */
     void saveIfUrgent(long appliedIndex) {
-        // The apply loop waits for the checkpoint, so writers cannot outrun the release of files.
+        // The apply loop applies nothing before the checkpoint, so writers cannot outrun the
+        // release of files.
         boolean isLogLarge =
                 applyLoop.appliedBytes() - appliedBytesAtForcedSnapshot
                         > settings.fileBytesMax().getAsLong() / FILE_BYTES_DIVISOR;
@@ -285,13 +286,20 @@ public final class LogTruncator {
      * <p>Then packs the remaining applied entries. If slow followers can be served from the files,
      * the tail stays unpacked.
      *
-     * @param raftAppliedIndex the last entry that raft knows to be applied; it may read later ones
+     * @param raftAppliedIndex the last entry that raft knows to be applied and stored; it may read
+     *     later ones
      */
     void trim(long appliedIndex, long raftAppliedIndex) {
-        if (appliedIndex == lastRestoreIndex) {
-            // The log in memory is still the old one, or the log writer is just replacing it.
-            return;
+        // After a snapshot, the log in memory is still the old one, or the log writer is just
+        // replacing it.
+        if (appliedIndex != lastRestoreIndex) {
+            long storedIndex = memoryStorage.lastIndex();
+            trimStored(
+                    Math.min(appliedIndex, storedIndex), Math.min(raftAppliedIndex, storedIndex));
         }
+    }
+
+    private void trimStored(long appliedIndex, long raftAppliedIndex) {
         if (raftAppliedIndex > 0 && applyLoop.mayHaveDisputedEntry()) {
             // Without the first entry, raft sends a new member a snapshot.
             compact(/* compactIndex= */ 1, appliedIndex);

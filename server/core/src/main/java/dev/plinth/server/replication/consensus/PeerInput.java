@@ -29,6 +29,7 @@ final class PeerInput implements MessageReceiver {
     private final StatusPublisher publisher;
     private final WalWriter wal;
     private final ApplyBacklog backlog;
+    private final DiskMonitor disk;
     private final FastFailover failover;
     private final RemovalShutdown removalShutdown;
     private final Quiescence quiescence;
@@ -45,6 +46,7 @@ final class PeerInput implements MessageReceiver {
             StatusPublisher publisher,
             WalWriter wal,
             ApplyBacklog backlog,
+            DiskMonitor disk,
             ForwardedProposals forwarded,
             FastFailover failover,
             RemovalShutdown removalShutdown,
@@ -54,6 +56,7 @@ final class PeerInput implements MessageReceiver {
         this.publisher = publisher;
         this.wal = wal;
         this.backlog = backlog;
+        this.disk = disk;
         this.forwarded = forwarded;
         this.failover = failover;
         this.removalShutdown = removalShutdown;
@@ -87,6 +90,9 @@ final class PeerInput implements MessageReceiver {
             for (int i = 0; i < messages.size(); i++) {
                 Message message = messages.get(i);
                 failover.onMessage(message);
+                if (message.type() == MessageType.APP) {
+                    disk.leaderHasCommitted(message.commit());
+                }
                 if (message.type() == MessageType.PROP) {
                     queueProposal(message, receivedNanos);
                 } else if (isAccepted(node, message)) {

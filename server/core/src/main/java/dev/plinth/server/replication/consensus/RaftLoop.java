@@ -17,6 +17,7 @@ import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.leadership.FastFailover;
 import dev.plinth.server.replication.leadership.StalledDiskHandover;
 import dev.plinth.server.replication.member.BarrierCallback;
+import dev.plinth.server.replication.member.DiskStatus;
 import dev.plinth.server.replication.member.Proposal;
 import dev.plinth.server.replication.proposals.ApplyBacklog;
 import dev.plinth.server.replication.proposals.PendingRevocations;
@@ -62,7 +63,9 @@ public final class RaftLoop implements Agent {
             ApplyBacklog backlog,
             MemberChanges memberChanges,
             ReadIndexer reads,
-            Quiescence quiescence) {}
+            Quiescence quiescence,
+            DiskMonitor disk,
+            BlockedCalls blockedCalls) {}
 
     /**
      * How long the loop sleeps while it is <i>quiescent</i>, which means that its group is idle and
@@ -82,6 +85,8 @@ public final class RaftLoop implements Agent {
     private final MemberChanges memberChanges;
     private final ReadIndexer reads;
     private final Quiescence quiescence;
+    private final DiskMonitor disk;
+    private final BlockedCalls blockedCalls;
     private final RaftOutput output;
     private final StatusPublisher publisher;
     private final WalWriter wal;
@@ -115,6 +120,7 @@ public final class RaftLoop implements Agent {
     private volatile long committedIndex;
     private volatile long visibleIndex;
     private volatile long raftAppliedIndex;
+    private volatile long raftStoredIndex;
     private volatile ShortcutStatus shortcuts;
 
     /**
@@ -136,6 +142,7 @@ public final class RaftLoop implements Agent {
         this.committedIndex = committedIndex;
         this.visibleIndex = committedIndex;
         this.raftAppliedIndex = node.appliedIndex();
+        this.raftStoredIndex = node.storedIndex();
         this.shortcuts = node.shortcutStatus();
         this.clock = timing.clock();
         this.timeline = timing.timeline();
@@ -148,13 +155,19 @@ public final class RaftLoop implements Agent {
         this.memberChanges = input.memberChanges();
         this.reads = input.reads();
         this.quiescence = input.quiescence();
+        this.disk = input.disk();
+        this.blockedCalls = input.blockedCalls();
         this.output = output;
         this.publisher = publisher;
         this.wal = wal;
         this.applied = applied;
         this.log = log;
         this.stalledDiskHandover =
-                new StalledDiskHandover(wal::writingNanos, electionNanos, quiescence::isCold, log);
+                new StalledDiskHandover(
+                        disk::mustHandOver,
+                        () -> Math.max(wal.writingNanos(), disk.status().stalledNanos()),
+                        quiescence::isCold,
+                        log);
         this.nextTickNanos = clock.monotonicNanos() + tickNanos;
         this.nextTurnNanos = nextTickNanos;
     }
@@ -184,12 +197,21 @@ public final class RaftLoop implements Agent {
         return publisher.status();
     }
 
-    /**
-     * The highest index that could be applied already: it is committed, and this member has stored
-     * it. Any thread.
-     */
-    long appliableIndex() {
-        return Math.min(committedIndex, wal.storedIndex());
+    /** The last committed entry that is on this member's disk. Any thread. */
+    long storedCommitIndex() {
+        // Beyond the applied entries, the disk may have an older leader's, which only raft knows.
+        long knownIndex = Math.max(applied.get(), Math.min(committedIndex, raftStoredIndex));
+        return Math.min(knownIndex, wal.stored().get());
+    }
+
+    /** Any thread. */
+    DiskStatus diskStatus() {
+        return disk.status();
+    }
+
+    /** Sets what runs at each tick while this member is stuck. Any thread. */
+    void whileStuck(Runnable action) {
+        blockedCalls.whileStuck(action);
     }
 
     /** The highest index known to be committed. Any thread. */
@@ -224,7 +246,8 @@ public final class RaftLoop implements Agent {
     }
 
     /**
-     * The last entry that raft knows to be applied. raft may still read all later ones. Any thread.
+     * The last entry that raft knows to be applied and stored. raft may still read all later ones.
+     * Any thread.
      */
     long raftAppliedIndex() {
         return raftAppliedIndex;
@@ -423,7 +446,8 @@ public final class RaftLoop implements Agent {
 
     private int runInbox() {
         int done = inbox.runAll(output);
-        raftAppliedIndex = node.appliedIndex();
+        raftAppliedIndex = Math.min(node.appliedIndex(), node.storedIndex());
+        raftStoredIndex = node.storedIndex();
         return done;
     }
 
@@ -441,7 +465,9 @@ public final class RaftLoop implements Agent {
             node.tick();
         }
         output.tick();
+        disk.tick();
         stalledDiskHandover.tick(node);
+        blockedCalls.tick();
         publisher.publishProgress();
         isCampaignWanted |= peers.tick(node, now);
         tickListener.accept(now);
@@ -489,7 +515,7 @@ public final class RaftLoop implements Agent {
             return 0;
         }
         int taken = peers.stepProposals();
-        if (!wal.isBehind()) {
+        if (!wal.isBehind() && !disk.isBlocked()) {
             taken += proposals.passToRaft(node, backlog.roomBytes());
         }
         if (status().isLeader() && node.lastIndex() > last) {
@@ -516,10 +542,13 @@ public final class RaftLoop implements Agent {
 
     /**
      * Campaigns if requested. raft rejects this as long as there are committed membership changes
-     * that are not applied yet.
+     * that are not applied yet. A member whose disk is behind could not win, and would only delay
+     * the others.
      */
     private int campaignIfWanted() {
-        if (!isCampaignWanted || applied.get() < committedIndex || node.hasReady()) {
+        if (!isCampaignWanted
+                || Math.min(applied.get(), node.storedIndex()) < committedIndex
+                || node.hasReady()) {
             return 0;
         }
         isCampaignWanted = false;
@@ -540,6 +569,8 @@ public final class RaftLoop implements Agent {
     private void handleOutput(NodeOutput work) {
         requireNotDecreased("the commit index", committedIndex, node.committedIndex());
         boolean hasCommitted = node.committedIndex() > committedIndex;
+        // Set this first: new entries may have replaced stored ones, and be committed already.
+        raftStoredIndex = node.storedIndex();
         committedIndex = node.committedIndex();
         SoftState soft = work.takeSoftState();
         if (soft != null) {

@@ -9,7 +9,6 @@ import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.raft.StorageException;
 import dev.plinth.server.agent.Agent;
 import dev.plinth.server.agent.AgentWaker;
-import dev.plinth.server.agent.MpscQueue;
 import dev.plinth.server.replication.proposals.ApplyBacklog;
 import dev.plinth.server.timeline.SpanRing;
 import dev.plinth.walio.io.Check;
@@ -42,9 +41,12 @@ import org.jspecify.annotations.Nullable;
  * log's buffer.
  */
 public final class WalWriter implements Agent {
-    private static final int QUEUE_MAX = 1 << 14;
     private static final long BATCH_BYTES_MAX = 8L << 20;
     private static final long SLOW_NANOS = 1_000_000_000L;
+
+    /** A sync that takes this long would be noticed by clients, if the member waited for it. */
+    private static final long NOTICEABLE_NANOS = 20_000_000L;
+
     private static final long NOT_WRITING = Long.MIN_VALUE;
 
     /** Receives the duration of each sync. */
@@ -75,7 +77,9 @@ public final class WalWriter implements Agent {
      * The work in order: a {@link Message} with an append, a {@link HardState}, or a {@link Mark},
      * {@link Sync} or {@link Shrink}.
      */
-    private final MpscQueue<Object> queue = new MpscQueue<>(QUEUE_MAX);
+    private final WalQueue queue = new WalQueue();
+
+    private final StoredIndex stored;
 
     private final List<Object> batch = new ArrayList<>();
     private Consumer<Message> reportStored = _ -> {};
@@ -85,7 +89,7 @@ public final class WalWriter implements Agent {
     private AgentWaker waker = () -> {};
 
     /** The append whose snapshot is being installed. Everything after it has to wait. */
-    private @Nullable Message appendAwaitingInstall;
+    private volatile @Nullable Message appendAwaitingInstall;
 
     private volatile boolean isSnapshotInstalled;
 
@@ -112,6 +116,8 @@ public final class WalWriter implements Agent {
 
     /** When the current batch began; {@link #NOT_WRITING} between batches. */
     private volatile long writingSinceNanos = NOT_WRITING;
+
+    private volatile boolean hadNoticeableSync;
 
     /**
      * Creates the writer. Call {@link #connect} before it runs.
@@ -143,6 +149,7 @@ public final class WalWriter implements Agent {
         this.markedIndex = storage.firstIndex() - 1;
         this.lastIndex = storage.lastIndex();
         this.committedIndex = Math.min(writtenState.commit(), lastIndex);
+        this.stored = new StoredIndex(lastIndex);
     }
 
     /**
@@ -170,12 +177,12 @@ public final class WalWriter implements Agent {
      * then arrange a turn through the {@link #waker}.
      */
     void append(Message message) {
-        enqueue(message);
+        queue.add(message);
     }
 
     /** Hands over a hard state with a new commit index. Like {@link #append}, this wakes nobody. */
     void enqueueCommit(HardState state) {
-        enqueue(state);
+        queue.add(state);
     }
 
     AgentWaker waker() {
@@ -190,7 +197,7 @@ public final class WalWriter implements Agent {
      * @param done runs on the writer's thread when the mark is durable
      */
     void markSnapshot(SnapshotMetadata snapshot, Runnable done) {
-        enqueue(new Mark(snapshot, done));
+        queue.add(new Mark(snapshot, done));
         waker.wake();
     }
 
@@ -201,20 +208,14 @@ public final class WalWriter implements Agent {
      * @param done runs on the writer's thread afterwards
      */
     void sync(Runnable done) {
-        enqueue(new Sync(done));
+        queue.add(new Sync(done));
         waker.wake();
     }
 
     /** Calls {@link EntryLog#shrink} after everything that is already queued. */
     void shrink(long durableIndex) {
-        enqueue(new Shrink(durableIndex));
+        queue.add(new Shrink(durableIndex));
         waker.wake();
-    }
-
-    private void enqueue(Object work) {
-        if (!queue.offer(work)) {
-            throw new IllegalStateException("the log writer's queue is full: " + queue.size());
-        }
     }
 
     /**
@@ -222,12 +223,29 @@ public final class WalWriter implements Agent {
      * leader. The rest of the queue is for messages that cannot wait, such as votes. Any thread.
      */
     boolean isBehind() {
-        return queue.size() >= QUEUE_MAX / 2;
+        return queue.isHalfFull();
     }
 
-    /** The last entry that is on stable storage and can be applied. Any thread. */
-    long storedIndex() {
-        return storage.lastIndex();
+    /** The last entry that is on stable storage. */
+    public StoredIndex stored() {
+        return stored;
+    }
+
+    /** Whether the writer waits for the apply loop to install a snapshot. Any thread. */
+    boolean isInstallingSnapshot() {
+        return appendAwaitingInstall != null;
+    }
+
+    /**
+     * Whether the running write, or a sync since the last call, has taken so long that clients
+     * could notice. Only for the raft loop.
+     */
+    boolean wasNoticeablySlow() {
+        if (hadNoticeableSync) {
+            hadNoticeableSync = false;
+            return true;
+        }
+        return writingNanos() >= NOTICEABLE_NANOS;
     }
 
     /**
@@ -316,6 +334,9 @@ public final class WalWriter implements Agent {
             long took = clock.monotonicNanos() - start;
             writeSpans.end(lastIndex, start + took);
             observer.synced(took, took > SLOW_NANOS);
+            if (took >= NOTICEABLE_NANOS) {
+                hadNoticeableSync = true;
+            }
         }
         // A batch without a sync is not recorded.
         writeSpans.cancel();
@@ -437,6 +458,7 @@ public final class WalWriter implements Agent {
             }
             // Nothing from this append may be acknowledged before the snapshot is installed.
             appendAwaitingInstall = append;
+            stored.set(snapshot.index());
             installer.install(
                     snapshot,
                     () -> {
@@ -464,6 +486,9 @@ public final class WalWriter implements Agent {
             resetStorageTo(snapshot);
         }
         storage.append(message.entries());
+        if (!message.entries().isEmpty()) {
+            stored.set(message.entries().getLast().index());
+        }
         reportStored.accept(message);
         raftNeedsWaking = true;
     }

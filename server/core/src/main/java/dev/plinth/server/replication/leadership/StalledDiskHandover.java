@@ -9,28 +9,29 @@ import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.text.GoDuration;
 import java.util.OptionalLong;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
 
 /**
- * Transfers the leadership when this member's disk hangs.
+ * Transfers the leadership when this member cannot lead on with its stalled disk.
  *
  * <p>If a write never returns, the leader still sends heartbeats, because the raft loop does no
- * disk I/O. So no one starts an election, but the leader applies nothing and its clients wait.
+ * disk I/O. So no one starts an election, but the entries that it cannot store fill its memory, and
+ * then all writes wait.
  *
- * <p>When a write has been running for an election timeout, we therefore transfer the leadership.
- * The successor must be a voter that has stored an entry which this member could not store. That
+ * <p>The successor must be a voter that has stored an entry which this member could not store. That
  * proves that the voter's disk works. If there is no such voter, for example because all disks
  * hang, nothing happens.
  *
  * <p>A failed transfer is retried. raft aborts a transfer after an election timeout, and knows by
  * then whether the target is dead.
  *
- * <p>The raft loop calls this once per tick. Unless a write hangs, it costs one comparison.
+ * <p>The raft loop calls this once per tick.
  */
 public final class StalledDiskHandover {
-    private final LongSupplier writingNanos;
-    private final long stallThresholdNanos;
+    private final BooleanSupplier isDue;
+    private final LongSupplier stalledNanos;
     private final LongPredicate isCold;
     private final Log log;
 
@@ -38,22 +39,21 @@ public final class StalledDiskHandover {
     private boolean isRetry;
 
     /**
-     * @param writingNanos how long the log's current write has been running; 0 if there is none
-     * @param stallThresholdNanos after this time, the disk counts as hanging
+     * @param isDue whether a leader must hand over
+     * @param stalledNanos for how long the disk has been stalling
      * @param isCold whether a member's process is still warming up
      */
     public StalledDiskHandover(
-            LongSupplier writingNanos, long stallThresholdNanos, LongPredicate isCold, Log log) {
+            BooleanSupplier isDue, LongSupplier stalledNanos, LongPredicate isCold, Log log) {
         this.isCold = isCold;
-        this.writingNanos = writingNanos;
-        this.stallThresholdNanos = stallThresholdNanos;
+        this.isDue = isDue;
+        this.stalledNanos = stalledNanos;
         this.log = log;
     }
 
-    /** Begins a transfer if this member leads, its write hangs, and no transfer is running. */
+    /** Begins a transfer if this member leads, must hand over, and no transfer is running. */
     public void tick(RawNode node) {
-        long writeNanos = writingNanos.getAsLong();
-        if (writeNanos < stallThresholdNanos) {
+        if (!isDue.getAsBoolean()) {
             isRetry = false;
             return;
         }
@@ -84,7 +84,7 @@ public final class StalledDiskHandover {
                     "a write to the log hangs; transferring leadership to a member that has stored"
                             + " more",
                     "running-for",
-                    GoDuration.format(writeNanos),
+                    GoDuration.format(stalledNanos.getAsLong()),
                     "transferee-member-id",
                     MemberIds.text(successor),
                     "remedy",

@@ -1,8 +1,6 @@
 package dev.plinth.server.replication.maintenance;
 
 import com.google.protobuf.MessageLite;
-import dev.plinth.api.etcdserverpb.AlarmRequest;
-import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.RequestHeader;
 import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.EntryProposal;
@@ -96,20 +94,15 @@ public final class InternalProposer {
     }
 
     /**
-     * Proposes a <em>probe</em>: an entry that only lists the alarms, and so changes nothing, in
-     * etcd and in every release of Plinth. By storing it, a member shows that its disk works, which
-     * an idle cluster would not reveal otherwise. Completes when this member has applied the entry.
+     * Proposes a {@linkplain EntryProposal#probeEntry probe}. By storing it, a member shows that
+     * its disk works, which an idle cluster would not reveal otherwise. Completes when this member
+     * has applied the entry, which it may not have stored yet.
      */
     public CompletionStage<Void> probe() {
         CompletableFuture<Void> done = new CompletableFuture<>();
         long id = member.nextRequestId();
-        byte[] entry =
-                EntryWriter.encode(
-                        InternalRaftRequest.ALARM_FIELD_NUMBER,
-                        AlarmRequest.newBuilder().setAction(AlarmRequest.AlarmAction.GET).build(),
-                        RequestHeader.newBuilder().setID(id).build());
         member.propose(
-                new EntryProposal(id, entry) {
+                new EntryProposal(id, EntryProposal.probeEntry(id)) {
                     @Override
                     public boolean isProbe() {
                         return true;

@@ -40,6 +40,17 @@ public interface LocalMember {
         return null;
     }
 
+    /** How far this member's disk is behind. */
+    default DiskStatus disk() {
+        return DiskStatus.working(/* unstoredBytesMax= */ 0);
+    }
+
+    /**
+     * Sets what runs at each tick while this member {@linkplain DiskStatus#isStuck is stuck}. It
+     * runs on the raft loop, and must not block.
+     */
+    default void whileStuck(Runnable action) {}
+
     /** Whether this member's process is still warming up. That takes a bounded time. */
     default boolean isCold() {
         return false;
@@ -130,8 +141,9 @@ public interface LocalMember {
      * Proposes an entry.
      *
      * <p>Fails with {@link EtcdError#TOO_MANY_REQUESTS} if applying is too far behind committing,
-     * with a timeout error if there is no result within the request timeout, or with {@link
-     * EtcdError#STOPPED}. The caller must check the entry's size.
+     * with {@link EtcdError#SENT_AWAY} if the disk is, with a timeout error if there is no result
+     * within the request timeout, or with {@link EtcdError#STOPPED}. The caller must check the
+     * entry's size.
      */
     void propose(Proposal proposal);
 

@@ -9,8 +9,8 @@ import java.util.Deque;
 import java.util.List;
 
 /**
- * Limits the size of the entries that are in the log and not applied yet. They must stay in memory,
- * however slow the disk, the followers or the apply loop are.
+ * Limits the size of the entries that are in the log, and not yet both applied and stored. They
+ * must stay in memory, however slow the disk, the followers or the apply loop are.
  *
  * <p>On a leader, its own proposals and forwarded ones each have half of the limit, so that neither
  * can keep the others out. A follower at the limit drops append messages, and the leader sends them
@@ -19,7 +19,13 @@ import java.util.List;
  * <p>Only for the raft loop. It costs one addition per entry.
  */
 public final class ApplyBacklog {
-    /** Entries that were appended together. Their bytes count until the last one is applied. */
+    /** The heap that an entry takes besides its data. */
+    private static final int ENTRY_OVERHEAD_BYTES = 128;
+
+    /**
+     * Entries that were appended together. Their bytes count until the last one is applied and
+     * stored.
+     */
     private static final class Batch {
         long lastIndex;
         long bytes;
@@ -56,45 +62,64 @@ public final class ApplyBacklog {
                         .filter(entry -> entry.index() > node.appliedIndex())
                         .toList();
         if (!unapplied.isEmpty()) {
-            add(unapplied.getLast().index(), bytesOf(unapplied), /* ownBatchBytes= */ 0);
+            add(unapplied.getLast().index(), heapBytesOf(unapplied), /* ownBatchBytes= */ 0);
         }
     }
 
     /** How many bytes this member may propose now; not positive if its proposals must wait. */
     public long roomBytes() {
-        forgetApplied();
+        forgetFinished();
         long bytesMax = quota.limitBytes();
         return Math.min(bytesMax / 2 - ownBytes, bytesMax - bytes - arrivingBytes);
     }
 
     /** Whether there is room for a forwarded proposal. If so, its size is counted from now on. */
     public boolean tryAdmitProposal(Message proposal) {
-        forgetApplied();
+        forgetFinished();
         if (bytes - ownBytes + arrivingBytes >= quota.limitBytes() / 2) {
             return false;
         }
-        arrivingBytes += bytesOf(proposal.entries());
+        arrivingBytes += heapBytesOf(proposal.entries());
         return true;
     }
 
     /** Whether there is room for a leader's append. If so, its size is counted from now on. */
     public boolean tryAdmitAppend(Message append) {
-        forgetApplied();
+        forgetFinished();
         if (bytes + arrivingBytes >= quota.limitBytes()
                 && !append.entries().isEmpty()
-                && canApply()) {
+                && canShrink()) {
             return false;
         }
-        arrivingBytes += bytesOf(append.entries());
+        arrivingBytes += heapBytesOf(append.entries());
         return true;
     }
 
     /**
-     * Whether applying can shrink the backlog. If not, appends must be accepted beyond the limit,
-     * because only they can commit the backlog or replace it.
+     * Whether applying and storing can shrink the backlog. If not, appends must be accepted beyond
+     * the limit, because only they can commit the backlog or replace it.
      */
-    private boolean canApply() {
-        return node.appliedIndex() < node.committedIndex();
+    private boolean canShrink() {
+        return finishedIndex() < node.committedIndex();
+    }
+
+    private long finishedIndex() {
+        return Math.min(node.appliedIndex(), node.storedIndex());
+    }
+
+    /**
+     * The size of the entries that are committed, but not stored here. It costs one step for each
+     * batch.
+     */
+    public long committedUnstoredBytes() {
+        forgetFinished();
+        long sum = 0;
+        for (Batch batch : batches) {
+            if (batch.lastIndex > node.storedIndex() && batch.lastIndex <= node.committedIndex()) {
+                sum += batch.bytes;
+            }
+        }
+        return sum;
     }
 
     /** Counts the entries in a message that raft has passed to the log writer. */
@@ -106,7 +131,7 @@ public final class ApplyBacklog {
         }
         if (!entries.isEmpty()) {
             forgetFrom(entries.getFirst().index());
-            long added = bytesOf(entries);
+            long added = heapBytesOf(entries);
             // What did not arrive from peers is this member's own.
             add(entries.getLast().index(), added, Math.max(0, added - arrivingBytes));
             arrivingBytes = 0;
@@ -120,7 +145,7 @@ public final class ApplyBacklog {
      */
     public void turnEnded() {
         arrivingBytes = 0;
-        forgetApplied();
+        forgetFinished();
         if (quota.isShared() && publishedBytes != bytes) {
             publishedBytes = bytes;
             quota.refresh();
@@ -151,8 +176,8 @@ public final class ApplyBacklog {
         unused.push(batch);
     }
 
-    private void forgetApplied() {
-        while (!batches.isEmpty() && batches.getFirst().lastIndex <= node.appliedIndex()) {
+    private void forgetFinished() {
+        while (!batches.isEmpty() && batches.getFirst().lastIndex <= finishedIndex()) {
             subtract(batches.removeFirst());
         }
     }
@@ -170,6 +195,10 @@ public final class ApplyBacklog {
         if (cut != null) {
             add(index - 1, cut.bytes, cut.ownBytes);
         }
+    }
+
+    private static long heapBytesOf(List<Entry> entries) {
+        return bytesOf(entries) + (long) ENTRY_OVERHEAD_BYTES * entries.size();
     }
 
     public static long bytesOf(List<Entry> entries) {

@@ -135,6 +135,20 @@ public final class ProposalQueue {
     }
 
     /**
+     * Fails the waiting proposals. None of them is in the log, so their callers may repeat them.
+     */
+    public void failAll(RefusedException reason) {
+        for (int left = queue.size(); left > 0; left--) {
+            Proposal proposal = queue.poll();
+            if (proposal == null) {
+                return;
+            }
+            waitingBytes.addAndGet(-proposal.entryLength());
+            waiters.fail(proposal.requestId(), reason);
+        }
+    }
+
+    /**
      * Passes the waiting proposals, up to a limit, to raft, normally as one append. Returns how
      * many have left the queue, including those that were too late.
      */

@@ -42,6 +42,7 @@ public final class OneMember implements AutoCloseable {
     public static final long TIMEOUT_NANOS = 7_000_000_000L;
     static final long WAITING_BYTES = 1 << 30;
     static final long BACKLOG_BYTES = 32 << 20;
+    static final long UNSTORED_BYTES = 8 << 20;
     static final long CATCH_UP_BYTES = 1 << 20;
     static final long SPARE_BYTES = CATCH_UP_BYTES / 2;
 
@@ -138,6 +139,9 @@ public final class OneMember implements AutoCloseable {
     /** Whether the apply loop gets no turns. */
     boolean isApplyStalled;
 
+    /** Whether the log writer gets no turns. */
+    boolean isLogStalled;
+
     /** Runs in the apply loop before each entry takes effect. */
     Runnable beforeApplying = () -> {};
 
@@ -197,6 +201,7 @@ public final class OneMember implements AutoCloseable {
                                     drivesWorkers,
                                     MemoryQuota.of(WAITING_BYTES),
                                     MemoryQuota.of(BACKLOG_BYTES),
+                                    UNSTORED_BYTES,
                                     new LogTruncator.Settings(
                                             localId,
                                             10,
@@ -321,7 +326,9 @@ public final class OneMember implements AutoCloseable {
 
     /** Runs each loop once. */
     int turn() {
-        return consensus.raftLoop().doWork() + wal.doWork() + (isApplyStalled ? 0 : apply.doWork());
+        return consensus.raftLoop().doWork()
+                + (isLogStalled ? 0 : wal.doWork())
+                + (isApplyStalled ? 0 : apply.doWork());
     }
 
     /** Runs only the raft loop, once. */
@@ -347,6 +354,7 @@ public final class OneMember implements AutoCloseable {
     @Override
     public void close() {
         consensus.close();
+        consensus.storeAppliedEntries();
         backend.close();
     }
 }

@@ -22,7 +22,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Three members on one thread and one clock. To simulate a hanging sync, the test runs the other
- * members and the member's own raft loop during the sync while time passes.
+ * members and the member's own raft loop during the sync while time passes. Its apply loop does not
+ * run, so it cannot lead on as in {@link SlowDiskTest}.
  */
 class StalledDiskHandoverTest {
     private static final long ELECTION_NANOS = 10 * OneMember.TICK_NANOS;

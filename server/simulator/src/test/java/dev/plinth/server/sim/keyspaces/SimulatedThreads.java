@@ -7,9 +7,11 @@ import dev.plinth.server.agent.AgentRunner.Work;
 import dev.plinth.server.agent.AgentThread;
 import dev.plinth.server.boot.engine.MemberThreads;
 import dev.plinth.server.lifecycle.RunningParts;
+import dev.plinth.server.replication.consensus.StoredIndex.NotStoredException;
 import dev.plinth.server.sim.Timeline;
 import dev.plinth.server.sim.Violation;
 import dev.plinth.server.sim.admission.SimulatedTimer;
+import dev.plinth.server.sim.process.Stalls;
 import dev.plinth.server.threads.CallThreads;
 import dev.plinth.walio.io.Errno;
 import dev.plinth.walio.io.PosixException;
@@ -79,6 +81,8 @@ final class SimulatedThreads implements AgentRunner {
                         if (!isClosed) {
                             task.run();
                         }
+                    } catch (NotStoredException _) {
+                        process.after(Stalls.LOG_POLL_NANOS, () -> execute(task));
                     } catch (RuntimeException e) {
                         requireInjected("a task", e);
                     }
@@ -122,6 +126,11 @@ final class SimulatedThreads implements AgentRunner {
     @Override
     public boolean hasFailed() {
         return hasFailed || !process.hasPower();
+    }
+
+    @Override
+    public boolean runsAgentsMeanwhile() {
+        return false;
     }
 
     @Override
@@ -186,6 +195,12 @@ final class SimulatedThreads implements AgentRunner {
                             process.machine
                                     .clock()
                                     .toReal(Math.min(agent.idleNanosMax(), PAUSE_NANOS_MAX)));
+                }
+            } catch (NotStoredException e) {
+                if (work == Work.COMMIT || work == Work.UPKEEP) {
+                    plan(Stalls.LOG_POLL_NANOS);
+                } else {
+                    agentFailed(agent.name(), e);
                 }
             } catch (RuntimeException | AssertionError e) {
                 agentFailed(agent.name(), e);

@@ -7,6 +7,7 @@ import dev.plinth.server.agent.AgentRunner;
 import dev.plinth.server.backup.SharedBackups;
 import dev.plinth.server.boot.engine.MemberThreads;
 import dev.plinth.server.lifecycle.RunningParts;
+import dev.plinth.server.replication.consensus.StoredIndex.NotStoredException;
 import dev.plinth.server.sim.Timeline;
 import dev.plinth.server.sim.admission.SimulatedTimer;
 import dev.plinth.server.threads.CallThreads;
@@ -115,6 +116,11 @@ final class EventThreads implements AgentRunner, SharedBackups.Threads {
     }
 
     @Override
+    public boolean runsAgentsMeanwhile() {
+        return false;
+    }
+
+    @Override
     public Driver newDriver(Agent agent, Work work) {
         return new Turns(agent, work);
     }
@@ -155,11 +161,20 @@ final class EventThreads implements AgentRunner, SharedBackups.Threads {
                 return;
             }
             dueAt = NEVER;
-            if (agent.doWork() > 0) {
+            if (hasWorked()) {
                 wake();
             } else {
                 long nanos = Math.min(agent.idleNanosMax(), World.HOUR);
                 plan(work == Work.COMMIT ? Math.max(nanos, POLL_NANOS_MIN) : nanos);
+            }
+        }
+
+        private boolean hasWorked() {
+            try {
+                return agent.doWork() > 0;
+            } catch (NotStoredException _) {
+                // A real thread would wait for the log. This one tries again.
+                return true;
             }
         }
 

@@ -15,6 +15,9 @@ import java.util.function.LongUnaryOperator;
  * held later, and stays on the stack until then, even if its process has ended.
  */
 public final class Stalls {
+    /** After this time, work that would have waited for the log is tried again. */
+    public static final long LOG_POLL_NANOS = 20 * SimulationOptions.MILLI;
+
     private static final long HUNG_DISK_POLL_NANOS = 20 * SimulationOptions.MILLI;
 
     private final int index;

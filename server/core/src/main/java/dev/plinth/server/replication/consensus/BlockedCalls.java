@@ -1,0 +1,86 @@
+package dev.plinth.server.replication.consensus;
+
+import dev.plinth.raft.RaftException;
+import dev.plinth.raft.RawNode;
+import dev.plinth.server.error.EtcdError;
+import dev.plinth.server.replication.member.EntryProposal;
+import dev.plinth.server.replication.member.RequestIds;
+import dev.plinth.server.replication.proposals.ProposalQueue;
+import dev.plinth.server.state.result.RefusedException;
+
+/**
+ * Sends calls away while this member is {@linkplain DiskMonitor blocked}, so that clients try
+ * another one. The writes among them were never proposed, so they may be repeated.
+ *
+ * <p>A call is only sent away if the others have committed an entry within the last election
+ * timeout. Otherwise no member could serve it, and it waits here. An idle cluster commits nothing
+ * either, so this class finds out with a probe.
+ *
+ * <p>Calls wait for the next tick. etcd's Go client makes 100 attempts, so a client with only this
+ * endpoint waits at least as long as the request timeout would let it. Only for the raft loop.
+ */
+final class BlockedCalls {
+    private final RawNode node;
+    private final DiskMonitor disk;
+    private final ProposalQueue proposals;
+    private final AppliedIndex applied;
+    private final RequestIds ids;
+    private final int electionTicks;
+    private volatile Runnable whileStuck = () -> {};
+    private long lastCommit;
+    private int ticksSinceCommit;
+    private int ticksSinceProbe;
+
+    BlockedCalls(
+            RawNode node,
+            DiskMonitor disk,
+            ProposalQueue proposals,
+            AppliedIndex applied,
+            RequestIds ids,
+            int electionTicks) {
+        this.node = node;
+        this.disk = disk;
+        this.proposals = proposals;
+        this.applied = applied;
+        this.ids = ids;
+        this.electionTicks = electionTicks;
+    }
+
+    /** Any thread. */
+    void whileStuck(Runnable action) {
+        whileStuck = action;
+    }
+
+    /** Call this after the tick of the {@link DiskMonitor}. */
+    void tick() {
+        boolean hasCommitted = disk.knownCommit() > lastCommit;
+        lastCommit = disk.knownCommit();
+        ticksSinceCommit = hasCommitted ? 0 : Math.min(electionTicks, ticksSinceCommit + 1);
+        ticksSinceProbe = Math.min(electionTicks, ticksSinceProbe + 1);
+        // A leader that hands over may still fail to, and then serves the calls itself.
+        if (!disk.isBlocked() || node.isTransferringLeadership()) {
+            return;
+        }
+        if (disk.status().isStuck()) {
+            whileStuck.run();
+        }
+        if (ticksSinceCommit < electionTicks) {
+            RefusedException reason = RefusedException.of(EtcdError.SENT_AWAY);
+            proposals.failAll(reason);
+            applied.failAll(reason);
+        } else if (ticksSinceProbe == electionTicks
+                && (proposals.size() > 0 || applied.hasWaiters())
+                && node.takesProposals()) {
+            ticksSinceProbe = 0;
+            proposeProbe();
+        }
+    }
+
+    private void proposeProbe() {
+        try {
+            node.propose(EntryProposal.probeEntry(ids.next()));
+        } catch (RaftException _) {
+            // The next probe follows after an election timeout.
+        }
+    }
+}
