@@ -68,6 +68,10 @@ final class JsonRequestReader {
         if (!in.tryConsume('{')) {
             throw new JsonSyntaxException("proto: expected an object for " + type.getFullName());
         }
+        // A document can have a million empty objects, so they must cost next to nothing.
+        if (in.tryConsume('}')) {
+            return;
+        }
         List<FieldDescriptor> fields = type.getFields();
         int messageStart = out.size();
         // Where the encoding of each field is, by the field's index.
