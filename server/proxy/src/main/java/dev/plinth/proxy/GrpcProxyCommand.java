@@ -143,6 +143,7 @@ record GrpcProxyCommand(ProxyContext context) {
                 ClientInterceptors.intercept(
                         parts.cluster().channelWithToken(),
                         new ClientIdentity.Outgoing(),
+                        new ResponseChargeInterceptor(),
                         new UpstreamCallInterceptor(sendBytesMax));
         MemoryPlan plan = MemoryPlan.ofProcess();
         MemoryBudget memory =

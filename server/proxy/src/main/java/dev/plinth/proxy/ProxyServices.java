@@ -14,6 +14,7 @@ import dev.plinth.api.v3lockpb.LockGrpc;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.memory.MemoryPlan;
 import io.grpc.Channel;
+import io.grpc.KnownLength;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.Marshaller;
 import io.grpc.ServerInterceptors;
@@ -22,6 +23,7 @@ import io.grpc.ServerServiceDefinition;
 import io.grpc.ServiceDescriptor;
 import io.grpc.stub.ServerCalls;
 import java.io.ByteArrayInputStream;
+import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -204,7 +206,13 @@ final class ProxyServices {
         @Override
         public byte[] parse(InputStream stream) {
             try {
-                return stream.readAllBytes();
+                if (!(stream instanceof KnownLength)) {
+                    return stream.readAllBytes();
+                }
+                // Without the length, the bytes would be on the heap twice.
+                byte[] message = new byte[stream.available()];
+                new DataInputStream(stream).readFully(message);
+                return message;
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }

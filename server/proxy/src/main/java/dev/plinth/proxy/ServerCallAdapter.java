@@ -43,7 +43,7 @@ import org.jspecify.annotations.Nullable;
  * Adapts a {@link Call} of Plinth's own transport to a {@link ServerCall}, so that services written
  * for grpc-java can handle it. The services run on the event loop, in a context with the call's
  * deadline. The metadata that they send does not reach the client. Requests are limited and charged
- * like those of a member.
+ * like those of a member, and responses by a {@link ResponseCharge}.
  */
 final class ServerCallAdapter<Q, A> extends ServerCall<Q, A> {
     /** A transaction is decoded, copied for a namespace, and gets a decoded response. */
@@ -52,6 +52,7 @@ final class ServerCallAdapter<Q, A> extends ServerCall<Q, A> {
     private final Call call;
     private final MemoryBudget memory;
     private final Reader reader;
+    private final ResponseCharge responseCharge;
 
     /** Null if the method passes its requests on as bytes. */
     private final @Nullable RequestDecoder<Q> decoder;
@@ -76,15 +77,23 @@ final class ServerCallAdapter<Q, A> extends ServerCall<Q, A> {
         this.reader = new Reader(call, memory);
         this.call = call;
         this.method = method;
+        this.responseCharge = new ResponseCharge(memory, call, this::refuseResponse);
+        Context base = Context.ROOT.withValue(ResponseCharge.CURRENT, responseCharge);
         long nanos = call.nanosLeft();
         // The cast is safe, because the loop is a Netty event loop, which can schedule tasks.
         this.context =
                 nanos == Long.MAX_VALUE
-                        ? Context.ROOT.withCancellation()
-                        : Context.ROOT.withDeadlineAfter(
+                        ? base.withCancellation()
+                        : base.withDeadlineAfter(
                                 nanos,
                                 TimeUnit.NANOSECONDS,
                                 (ScheduledExecutorService) call.loop());
+    }
+
+    private void refuseResponse(RefusedException reason) {
+        reader.refuse(reason);
+        // The call ends only when its client reads, but the member must stop sending now.
+        var _ = context.cancel(Status.CANCELLED.asRuntimeException());
     }
 
     /** Returns the methods of the services, in the form in which the transport serves them. */
@@ -200,7 +209,8 @@ final class ServerCallAdapter<Q, A> extends ServerCall<Q, A> {
 
         @Override
         public void closed() {
-            try (context) {
+            try (context;
+                    responseCharge) {
                 if (isCancelled()) {
                     var _ = context.cancel(Status.CANCELLED.asRuntimeException());
                     context.run(listener::onCancel);
@@ -223,11 +233,18 @@ final class ServerCallAdapter<Q, A> extends ServerCall<Q, A> {
 
     @Override
     public void sendMessage(A response) {
+        Marshalled message;
         try {
-            call.sendMessage(Marshalled.of(method.streamResponse(response)));
+            message = Marshalled.of(method.streamResponse(response));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+        // A response from the cache has no charge yet. Watches charge their events themselves.
+        if (method.getType().clientSendsOneMessage() && !responseCharge.tryGrowTo(message.size())) {
+            message.release();
+            return;
+        }
+        call.sendMessage(message);
     }
 
     @Override

@@ -384,7 +384,7 @@ public final class MemoryBudget {
     }
 
     /** Counts a refusal, and returns its error. */
-    RefusedException refusal(Use use, long bytes, String why) {
+    public RefusedException refusal(Use use, long bytes, String why) {
         countsOf(use).refusals().incrementAndGet();
         reportShortage();
         return RefusedException.of(

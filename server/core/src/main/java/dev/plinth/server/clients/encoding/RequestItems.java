@@ -50,7 +50,13 @@ public final class RequestItems {
 
     /** Throws a {@code StatusRuntimeException} if the request is malformed. */
     static int count(Descriptor type, byte[] array, int offset, int length) {
-        CodedInputStream in = CodedInputStream.newInstance(array, offset, length);
+        return count(type, CodedInputStream.newInstance(array, offset, length));
+    }
+
+    /**
+     * Counts the items of any message. Throws a {@code StatusRuntimeException} if it is malformed.
+     */
+    public static int count(Descriptor type, CodedInputStream in) {
         in.setRecursionLimit(RequestValidator.NESTED_MESSAGES_MAX);
         try {
             return count(type, in, /* depth= */ 0);
