@@ -20,6 +20,7 @@ public final class RawConnection implements AutoCloseable {
     public static final int WINDOW_UPDATE = 8;
     public static final int CONTINUATION = 9;
     public static final int END_STREAM = 1;
+    public static final int ACK = 1;
     public static final int END_HEADERS = 4;
 
     private static final int RESPONSE_MILLIS = 20_000;
@@ -33,9 +34,16 @@ public final class RawConnection implements AutoCloseable {
 
     /** Connects to a port of this machine. */
     public RawConnection(int port) {
+        this(port, RESPONSE_MILLIS);
+    }
+
+    /**
+     * @param responseMillis for how long the server may stay silent
+     */
+    public RawConnection(int port, int responseMillis) {
         try {
             socket = new Socket(InetAddress.getLoopbackAddress(), port);
-            socket.setSoTimeout(RESPONSE_MILLIS);
+            socket.setSoTimeout(responseMillis);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -115,6 +123,18 @@ public final class RawConnection implements AutoCloseable {
             }
         } catch (IOException _) {
             // The connection was closed or silent for too long.
+        }
+    }
+
+    /** The next bytes. They are fewer only if the server has closed the connection. */
+    public byte[] read(int count) {
+        try {
+            return socket.getInputStream().readNBytes(count);
+        } catch (SocketTimeoutException e) {
+            throw new AssertionError("no answer", e);
+        } catch (IOException _) {
+            // Reset.
+            return new byte[0];
         }
     }
 

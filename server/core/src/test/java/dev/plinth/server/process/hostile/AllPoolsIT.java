@@ -64,7 +64,7 @@ class AllPoolsIT {
         try (SmallServer server =
                 new SmallServer(kind, folder, "--backup-url=" + folder.resolve("backup").toUri())) {
             server.setUp();
-            try (ExtremeClient headers = new ExtremeClient(server.port(), server.token());
+            try (ExtremeClient headers = server.extremeClient(/* isLoggedIn= */ true);
                     ExecutorService threads = Executors.newCachedThreadPool()) {
                 // These fill the backup's buffer and the log.
                 for (int i = 0; i < 30; i++) {
@@ -182,7 +182,7 @@ class AllPoolsIT {
     /** Sends those extreme requests whose names contain this text. */
     private static Set<String> flood(SmallServer server, String name) throws Exception {
         Set<String> outcomes = new TreeSet<>();
-        try (ExtremeClient client = new ExtremeClient(server.port(), server.token())) {
+        try (ExtremeClient client = server.extremeClient(/* isLoggedIn= */ true)) {
             for (var method :
                     List.of(
                             KVGrpc.getTxnMethod(),

@@ -19,6 +19,7 @@ import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -42,9 +43,16 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Tag("gate")
 @Timeout(value = 60, unit = TimeUnit.MINUTES)
 class EveryFieldIT {
+    /** One case for each guard. */
     private static final String SLICE =
-            "MAIN_STORE (anonymous JSON Range unknown values|root GRPC (Txn success.request_txn widest"
-                    + "|RoleGrantPermission perm.key long |Range key compressed)|root header client-api-version)";
+            String.join(
+                    "|",
+                    "MAIN_STORE anonymous GRPC Authenticate name longest",
+                    "MAIN_STORE root JSON Range unknown values",
+                    "MAIN_STORE root GRPC Txn success.request_txn (widest|wider request_range)",
+                    "MAIN_STORE root GRPC (RoleGrantPermission perm.key long |Range key compressed)",
+                    "MAIN_STORE root header (client-api-version|:path|grpc-timeout)",
+                    "PROXY root responses with long values");
 
     private static final Pattern CHOSEN =
             Pattern.compile(System.getProperty("plinth.cases", Sizes.of(SLICE, ".")));
@@ -93,7 +101,7 @@ class EveryFieldIT {
                                 prefix + "header " + header,
                                 isLoggedIn,
                                 client -> {
-                                    client.sendLongHeader(header, 2 * ExtremeRequests.MANY);
+                                    client.sendLongHeader(header, 3 * ExtremeRequests.MANY / 2);
                                     return Set.of();
                                 }));
             }
@@ -106,8 +114,30 @@ class EveryFieldIT {
                                 return Set.of();
                             }));
         }
+        steps.add(
+                reading(
+                        kind + " root responses with long values",
+                        ExtremeRequests.longResponses(
+                                ExtremeRequests.STORED_CHARS, 1, ExtremeRequests.MANY)));
+        steps.add(
+                reading(
+                        kind + " root responses with many keys",
+                        ExtremeRequests.longResponses(0, 128, 1000)));
         steps.removeIf(step -> !CHOSEN.matcher(step.name()).find());
         return steps;
+    }
+
+    private static Step reading(String name, List<Case> writesAndReads) {
+        return new Step(
+                name,
+                /* isLoggedIn= */ true,
+                client -> {
+                    Set<String> outcomes = new TreeSet<>();
+                    for (Case form : writesAndReads) {
+                        outcomes.addAll(client.send(form));
+                    }
+                    return outcomes;
+                });
     }
 
     private static List<Case> cases(Kind kind, boolean isLoggedIn) {
@@ -137,6 +167,7 @@ class EveryFieldIT {
         List<String> failures = new ArrayList<>();
         // A step keeps its request once it has run, and all of them would fill the heap.
         Deque<Step> steps = new ArrayDeque<>(steps(kind));
+        System.out.println(kind + " has " + steps.size() + " cases");
         // After a failure, a new server takes the remaining steps.
         while (!steps.isEmpty()) {
             String name = "the start";
@@ -153,7 +184,7 @@ class EveryFieldIT {
                     server.restart();
                     assertThat(server.put()).isTrue();
                 } catch (Exception | AssertionError e) {
-                    failures.add(name + ": " + e + "; " + server.lastLine());
+                    failures.add(name + ": " + e + "; " + server.describeLog());
                     System.out.println("FAILED " + failures.getLast());
                 }
             }
@@ -164,14 +195,20 @@ class EveryFieldIT {
     private static void run(Step step, SmallServer server) throws Exception {
         Set<String> outcomes;
         boolean hasRoom;
+        long startMillis = System.currentTimeMillis();
         try (ExecutorService thread = Executors.newSingleThreadExecutor();
-                ExtremeClient client =
-                        new ExtremeClient(server.port(), step.isLoggedIn() ? server.token() : "")) {
+                ExtremeClient client = server.extremeClient(step.isLoggedIn())) {
             outcomes = putUntilDone(thread.submit(() -> step.load().run(client)), server);
             hasRoom = server.put();
         }
-        System.out.println(step.name() + ": " + outcomes);
+        System.out.printf(
+                "%s: %s in %d ms%n",
+                step.name(), outcomes, System.currentTimeMillis() - startMillis);
         server.checkOutputs();
+        if (step.name().contains(" wider ")) {
+            // An idle member survives these, but only with heap that is planned for other pools.
+            assertThat(outcomes).noneMatch(outcome -> outcome.contains("OK"));
+        }
         if (step.isLoggedIn()
                 && step.name().matches(".* (UserAdd|RoleAdd|RoleGrantPermission) .* x\\d\\d+")) {
             // What was accepted must load again.
@@ -180,7 +217,9 @@ class EveryFieldIT {
             }
             server.resetUsersAndRoles();
         }
-        if (!hasRoom || (step.isLoggedIn() && step.name().contains("wide request_put"))) {
+        if (!hasRoom
+                || (step.isLoggedIn()
+                        && step.name().matches(".* (wide request_put|responses) .*"))) {
             server.resetKeys();
         }
     }

@@ -4,24 +4,34 @@ import static dev.plinth.server.harness.RawConnection.ascii;
 import static dev.plinth.server.harness.RawConnection.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.clients.call.LoginRequirement;
 import dev.plinth.server.clients.gateway.GatewayRoutes;
+import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.harness.RawConnection;
 import dev.plinth.server.process.hostile.ExtremeRequests.Case;
 import dev.plinth.server.rpc.Call;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
+import io.grpc.Compressor;
+import io.grpc.CompressorRegistry;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.grpc.health.v1.HealthCheckRequest;
+import io.grpc.health.v1.HealthGrpc;
 import io.grpc.netty.NettyChannelBuilder;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
@@ -43,6 +53,7 @@ final class ExtremeClient implements AutoCloseable {
 
     private static final int AT_ONCE = 32;
     private static final int FRAME_BYTES = 16 << 10;
+    private static final int FRAME_HEAD_BYTES = 9;
 
     /** A connection takes this many calls with the longest headers. */
     private static final int CALLS_PER_CONNECTION = 7;
@@ -53,21 +64,33 @@ final class ExtremeClient implements AutoCloseable {
 
     private static final String OPEN = "open";
 
+    /** A request waits for the memory of all those before it. */
+    private static final int RESPONSE_MILLIS = 60_000;
+
+    /** The longest error, if each of its characters is escaped, and the rest of its response. */
+    private static final int ERROR_BYTES_MAX = 4 * Call.ERROR_CHARS_MAX;
+
     private final int port;
     private final String token;
+    private final boolean needsLogin;
     private final ManagedChannel channel;
     private final Queue<RawConnection> connections = new ConcurrentLinkedQueue<>();
 
     /**
      * @param token empty for a client that has not logged in
+     * @param needsLogin whether the server must refuse this client's long requests
      */
-    ExtremeClient(int port, String token) {
+    ExtremeClient(int port, String token, boolean needsLogin) {
+        this.needsLogin = needsLogin;
         this.port = port;
         this.token = token;
+        CompressorRegistry compressors = CompressorRegistry.newEmptyInstance();
+        compressors.register(Precompressed.GZIP);
         this.channel =
                 NettyChannelBuilder.forAddress("127.0.0.1", port)
                         .usePlaintext()
                         .disableRetry()
+                        .compressorRegistry(compressors)
                         .maxInboundMessageSize(Integer.MAX_VALUE)
                         .maxInboundMetadataSize(Integer.MAX_VALUE)
                         .build();
@@ -91,7 +114,21 @@ final class ExtremeClient implements AutoCloseable {
                 outcomes.add(outcome.get().replaceAll("(?<!HTTP/1.1 )\\b\\d{3,}", "N"));
             }
         }
+        if (form.isHeld()) {
+            awaitEarlierCalls();
+        }
         return outcomes;
+    }
+
+    /** Makes a call that the server reads after all that were sent before. */
+    private void awaitEarlierCalls() {
+        try {
+            var _ =
+                    SmallServer.patient(HealthGrpc.newBlockingStub(channel))
+                            .check(HealthCheckRequest.getDefaultInstance());
+        } catch (StatusRuntimeException refused) {
+            assertThat(refused.getStatus().getCode()).isNotEqualTo(Status.Code.DEADLINE_EXCEEDED);
+        }
     }
 
     private static boolean mayWait(Case form) {
@@ -99,9 +136,16 @@ final class ExtremeClient implements AutoCloseable {
     }
 
     private String call(Case form, byte[] request) throws Exception {
+        // For a unary method, gRPC would keep the request to itself until the call is finished.
+        MethodDescriptor.MethodType type =
+                form.isHeld()
+                        ? MethodDescriptor.MethodType.BIDI_STREAMING
+                        : form.method().getType();
         ClientCall<byte[], byte[]> call =
                 channel.newCall(
-                        form.method().toBuilder(Bytes.MARSHALLER, Bytes.MARSHALLER).build(),
+                        form.method().toBuilder(Bytes.MARSHALLER, Bytes.MARSHALLER)
+                                .setType(type)
+                                .build(),
                         form.isHeld()
                                 ? CallOptions.DEFAULT.withCompression("gzip")
                                 : CallOptions.DEFAULT);
@@ -128,17 +172,23 @@ final class ExtremeClient implements AutoCloseable {
         if (!form.isHeld()) {
             call.halfClose();
         }
-        if (mayWait(form)) {
+        boolean isTooLong =
+                needsLogin
+                        && (form.isHeld() || request.length > LoginRequirement.ANONYMOUS_BYTES_MAX);
+        if (mayWait(form) && !isTooLong) {
             // No event says that the server has read a request to which it does not respond.
             var _ =
                     end.completeOnTimeout(
                             Status.OK.withDescription(OPEN),
-                            form.isHeld() ? 100 : 500,
+                            form.isHeld() ? 20 : 500,
                             TimeUnit.MILLISECONDS);
         }
-        Status status = end.get(1, TimeUnit.MINUTES);
+        Status status = end.get(RESPONSE_MILLIS, TimeUnit.MILLISECONDS);
         String text = Objects.requireNonNullElse(status.getDescription(), "");
         assertThat(text.length()).as("length of the error").isLessThan(Call.ERROR_CHARS_MAX + 100);
+        if (isTooLong && status.getCode() != Status.Code.UNIMPLEMENTED) {
+            assertThat(text).as("without a login").isEqualTo(EtcdError.USER_NAME_EMPTY.text());
+        }
         return status.getCode() + " " + text.substring(0, Math.min(text.length(), 120));
     }
 
@@ -154,8 +204,24 @@ final class ExtremeClient implements AutoCloseable {
             return OPEN;
         }
         try (connection) {
-            return connection.statusLine();
+            return statusLine(connection);
         }
+    }
+
+    /** Reads the head of a response, and checks that an error is short. */
+    private static String statusLine(RawConnection connection) {
+        String status = connection.statusLine();
+        if (!status.contains(" 200 ")) {
+            // Each further line begins with the line feed of the one before.
+            for (String line = status; !line.isBlank(); line = connection.statusLine()) {
+                if (line.toLowerCase(Locale.ROOT).startsWith("\ncontent-length:")) {
+                    assertThat(Integer.parseInt(line.replaceAll("\\D", "")))
+                            .as("length of the error")
+                            .isLessThan(ERROR_BYTES_MAX);
+                }
+            }
+        }
+        return status;
     }
 
     private RawConnection post(String path, Map<String, String> moreHeaders, byte[] body) {
@@ -175,7 +241,7 @@ final class ExtremeClient implements AutoCloseable {
     }
 
     private RawConnection connect() {
-        RawConnection connection = new RawConnection(port);
+        RawConnection connection = new RawConnection(port, RESPONSE_MILLIS);
         connections.add(connection);
         return connection;
     }
@@ -199,7 +265,7 @@ final class ExtremeClient implements AutoCloseable {
         }
         for (Map<String, String> headers : forHttp) {
             try (RawConnection http = post("/v3/kv/range", headers, ascii("{}"))) {
-                var _ = http.statusLine();
+                var _ = statusLine(http);
             }
         }
     }
@@ -220,8 +286,24 @@ final class ExtremeClient implements AutoCloseable {
     private RawConnection connectOverHttp2() {
         RawConnection connection = connect();
         var _ = connection.send(RawConnection.opening());
-        Thread.startVirtualThread(connection::discard);
+        awaitSettingsAck(connection);
         return connection;
+    }
+
+    /**
+     * Reads until the server confirms the last settings or closes, and checks that it says little.
+     */
+    private static void awaitSettingsAck(RawConnection connection) {
+        int bytes = 0;
+        while (true) {
+            byte[] head = connection.read(FRAME_HEAD_BYTES);
+            if (head.length < FRAME_HEAD_BYTES
+                    || (head[3] == RawConnection.SETTINGS && head[4] == RawConnection.ACK)) {
+                return;
+            }
+            bytes += connection.read(ByteBuffer.wrap(head).getInt() >>> 8).length;
+            assertThat(bytes).as("length of the error").isLessThan(ERROR_BYTES_MAX);
+        }
     }
 
     private byte[] headerBlock(Map<String, String> changed) {
@@ -247,7 +329,7 @@ final class ExtremeClient implements AutoCloseable {
                 : bytes(new byte[] {127}, RequestFormat.varint(text.length() - 127), ascii(text));
     }
 
-    /** Sends only the headers, so that the call stays open. */
+    /** Sends only the headers, so that the call stays open, and waits until they are read. */
     private static void startCall(RawConnection connection, int stream, byte[] block) {
         for (int at = 0; at < block.length; at += FRAME_BYTES) {
             int end = Math.min(at + FRAME_BYTES, block.length);
@@ -259,12 +341,29 @@ final class ExtremeClient implements AutoCloseable {
                                     stream,
                                     Arrays.copyOfRange(block, at, end)));
         }
+        var _ = connection.send(RawConnection.frame(RawConnection.SETTINGS, 0, 0, new byte[0]));
+        awaitSettingsAck(connection);
     }
 
     @Override
     public void close() {
         channel.shutdownNow();
         connections.forEach(RawConnection::close);
+    }
+
+    /** Marks a request as compressed, which it is already. */
+    private enum Precompressed implements Compressor {
+        GZIP;
+
+        @Override
+        public String getMessageEncoding() {
+            return "gzip";
+        }
+
+        @Override
+        public OutputStream compress(OutputStream out) {
+            return out;
+        }
     }
 
     /** Sends bytes as they are, and ignores the content of responses. */

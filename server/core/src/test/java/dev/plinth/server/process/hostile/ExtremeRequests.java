@@ -5,21 +5,29 @@ import static dev.plinth.server.harness.RawConnection.bytes;
 import static java.util.Collections.nCopies;
 
 import com.google.common.base.Suppliers;
+import com.google.common.primitives.Bytes;
+import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import io.grpc.MethodDescriptor;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import java.util.zip.GZIPOutputStream;
 
 /**
  * Generates the extreme requests of a method from its descriptor: each field as long, as often
@@ -30,11 +38,14 @@ final class ExtremeRequests {
     /** The name of a user and of a role that exist, and the key of all requests. */
     static final String NAME = "some";
 
-    /** Enough requests of the largest size to fill the heap of a member with 256 MiB. */
+    /** More than the heap of a member with 256 MiB. */
+    private static final int HEAP_BYTES = 96_000_000;
+
+    /** So many of the longest writes fill the heap. */
     static final int MANY = 64;
 
     /** A write with a text of this length is just below {@code --max-request-bytes}. */
-    private static final int STORED_CHARS = 1_500_000;
+    static final int STORED_CHARS = HEAP_BYTES / MANY;
 
     /** A name of this length is just below the limit for users and roles. */
     private static final int NAME_CHARS = 32_000;
@@ -81,6 +92,30 @@ final class ExtremeRequests {
         return generator.cases;
     }
 
+    /** Stores pairs of this size, and then asks for all of them many times. */
+    static List<Case> longResponses(int valueBytes, int pairsPerWrite, int writes) {
+        IntFunction<byte[]> write =
+                number -> {
+                    TxnRequest.Builder txn = TxnRequest.newBuilder();
+                    for (int i = 0; i < pairsPerWrite; i++) {
+                        txn.addSuccessBuilder()
+                                .getRequestPutBuilder()
+                                .setKey(ByteString.copyFromUtf8(label(number * pairsPerWrite + i)))
+                                .setValue(ByteString.copyFrom(new byte[valueBytes]));
+                    }
+                    return txn.build().toByteArray();
+                };
+        byte[] read =
+                RangeRequest.newBuilder()
+                        .setKey(ByteString.copyFromUtf8("z"))
+                        .setRangeEnd(ByteString.copyFromUtf8("zz"))
+                        .build()
+                        .toByteArray();
+        return List.of(
+                new Case(KVGrpc.getTxnMethod(), RequestFormat.GRPC, "", writes, false, write),
+                new Case(KVGrpc.getRangeMethod(), RequestFormat.GRPC, "", 8, false, _ -> read));
+    }
+
     private void add(String form, int count, IntFunction<byte[]> request) {
         cases.add(new Case(method, format, form, count, /* isHeld= */ false, request));
     }
@@ -96,7 +131,8 @@ final class ExtremeRequests {
             List<FieldDescriptor> path = Stream.concat(outer.stream(), Stream.of(field)).toList();
             String name = String.join(".", path.stream().map(FieldDescriptor::getName).toList());
             if (field.isRepeated() || field.getIndex() == 0) {
-                addEqual(name + " repeated", field.isRepeated() ? MANY : 1, () -> repeated(path));
+                int count = field.isRepeated() ? Math.ceilDiv(HEAP_BYTES, format.bytesMax) : 1;
+                addEqual(name + " repeated", count, () -> repeated(path));
             }
             switch (field.getJavaType()) {
                 case STRING, BYTE_STRING -> addLongTexts(name, path);
@@ -121,14 +157,15 @@ final class ExtremeRequests {
     }
 
     private void addLongTexts(String name, List<FieldDescriptor> path) {
-        add(name + " longest", 1, number -> request(path, text(number, format.bytesMax)));
-        add(name + " long", MANY, number -> request(path, text(number, STORED_CHARS)));
+        addNumbered(name + " longest", 1, path, format.bytesMax);
+        addNumbered(name + " long", MANY, path, STORED_CHARS);
         if (name.equals("name") && type.getName().endsWith("AddRequest")) {
-            add(name + " accepted", 1500, number -> request(path, text(number, NAME_CHARS)));
+            addNumbered(name + " accepted", 1500, path, NAME_CHARS);
         }
         if (format == RequestFormat.GRPC
                 && path.stream().allMatch(field -> field.getIndex() == 0)) {
-            Supplier<byte[]> once = Suppliers.memoize(() -> request(path, text(0, STORED_CHARS)));
+            Supplier<byte[]> once =
+                    Suppliers.memoize(() -> gzip(request(path, text(0, STORED_CHARS))));
             cases.add(
                     new Case(
                             method,
@@ -140,9 +177,40 @@ final class ExtremeRequests {
         }
     }
 
+    /**
+     * Adds a case with another text in each request. Copying a request costs less than encoding.
+     */
+    private void addNumbered(String form, int count, List<FieldDescriptor> path, int chars) {
+        Supplier<byte[]> first = Suppliers.memoize(() -> request(path, text(0, chars)));
+        add(
+                form,
+                count,
+                number -> {
+                    byte[] request = first.get().clone();
+                    byte[] label = ascii(label(number));
+                    int at = Bytes.indexOf(request, ascii(label(0)));
+                    System.arraycopy(label, 0, request, at, label.length);
+                    return request;
+                });
+    }
+
+    private static byte[] gzip(byte[] request) {
+        ByteArrayOutputStream compressed = new ByteArrayOutputStream();
+        try (OutputStream out = new GZIPOutputStream(compressed)) {
+            out.write(request);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return compressed.toByteArray();
+    }
+
+    private static String label(int number) {
+        return "z" + String.valueOf(10_000_000 + number).substring(1);
+    }
+
     /** A text that differs for each number. */
     private byte[] text(int number, int chars) {
-        return format.text(String.format(Locale.ROOT, "z%07d", number) + "x".repeat(chars - 8));
+        return format.text(label(number) + "x".repeat(chars - 8));
     }
 
     private byte[] request(List<FieldDescriptor> path, byte[] value) {
@@ -201,17 +269,21 @@ final class ExtremeRequests {
                                                 format == RequestFormat.GRPC ? 4 : 3,
                                                 format == RequestFormat.GRPC ? 24 : 42),
                                         List::of)));
-        // This is just below the limit of a member with 256 MiB, for each kind of operation.
         for (FieldDescriptor operation : RequestOp.getDescriptor().getFields()) {
+            // This is just below the limit of a member with 256 MiB.
             addEqual(
                     name + " wide " + operation.getName(),
                     MANY / 4,
-                    () -> {
-                        int[] keys = {0};
-                        return format.request(
-                                tree(path, List.of(13, 13), () -> operations(operation, keys)));
-                    });
+                    () -> wide(path, 13, operation));
+            // This is far above that limit, but still fits into the budget once it is decoded.
+            addEqual(name + " wider " + operation.getName(), 2, () -> wide(path, 38, operation));
         }
+    }
+
+    /** Two levels of so many nested transactions, with operations of one kind in the innermost. */
+    private byte[] wide(List<FieldDescriptor> path, int width, FieldDescriptor operation) {
+        int[] keys = {0};
+        return format.request(tree(path, nCopies(2, width), () -> operations(operation, keys)));
     }
 
     private List<byte[]> operations(FieldDescriptor kind, int[] keys) {

@@ -74,6 +74,7 @@ final class SmallServer implements AutoCloseable {
     /** The member behind the proxy, without a limit. */
     private @Nullable ServerProcess upstream;
 
+    private @Nullable ManagedChannel toUpstream;
     private ServerProcess process;
     private ManagedChannel connection;
     private Channel root;
@@ -96,6 +97,7 @@ final class SmallServer implements AutoCloseable {
         }
         if (upstream == null) {
             upstream = ServerProcess.plinth(folder.resolve("data"), flags);
+            toUpstream = connect(URI.create("//" + upstream.endpoint()).getPort());
         }
         List<String> program = new ArrayList<>(group.runner());
         program.addAll(List.of(Launcher.program().toString(), "server", "grpc-proxy", "start"));
@@ -123,8 +125,12 @@ final class SmallServer implements AutoCloseable {
         return kind == Kind.KEYSPACE ? ownPort : processPort();
     }
 
-    String token() {
-        return token;
+    /** Returns another client. The proxy knows no users, so it reads any request. */
+    ExtremeClient extremeClient(boolean isLoggedIn) {
+        return new ExtremeClient(
+                port(),
+                isLoggedIn ? token : "",
+                /* needsLogin= */ !isLoggedIn && kind != Kind.PROXY);
     }
 
     /** The connection of the ordinary client. */
@@ -147,6 +153,19 @@ final class SmallServer implements AutoCloseable {
 
     KVGrpc.KVBlockingStub keys() {
         return patient(KVGrpc.newBlockingStub(root));
+    }
+
+    /** The way to the member for cleaning up. A proxy refuses the longest lists. */
+    private Channel member() {
+        return toUpstream == null ? root : withToken(toUpstream);
+    }
+
+    private AuthGrpc.AuthBlockingStub memberAuth() {
+        return patient(AuthGrpc.newBlockingStub(member()));
+    }
+
+    private KVGrpc.KVBlockingStub memberKeys() {
+        return patient(KVGrpc.newBlockingStub(member()));
     }
 
     private void awaitReady() {
@@ -209,11 +228,14 @@ final class SmallServer implements AutoCloseable {
                                         .setPassword(ROOT)
                                         .build())
                         .getToken();
+        root = withToken(connection);
+    }
+
+    private Channel withToken(Channel channel) {
         Metadata headers = new Metadata();
         headers.put(ExtremeClient.TOKEN, token);
-        root =
-                ClientInterceptors.intercept(
-                        connection, MetadataUtils.newAttachHeadersInterceptor(headers));
+        return ClientInterceptors.intercept(
+                channel, MetadataUtils.newAttachHeadersInterceptor(headers));
     }
 
     /** Kills the server, and starts it again in the same memory. */
@@ -231,18 +253,24 @@ final class SmallServer implements AutoCloseable {
     /** Leaves root, and one user and role without permissions. */
     void resetUsersAndRoles() {
         for (String role :
-                auth().roleList(AuthRoleListRequest.getDefaultInstance()).getRolesList()) {
-            var _ = auth().roleDelete(AuthRoleDeleteRequest.newBuilder().setRole(role).build());
+                memberAuth().roleList(AuthRoleListRequest.getDefaultInstance()).getRolesList()) {
+            var _ =
+                    memberAuth()
+                            .roleDelete(AuthRoleDeleteRequest.newBuilder().setRole(role).build());
         }
         for (String user :
-                auth().userList(AuthUserListRequest.getDefaultInstance()).getUsersList()) {
+                memberAuth().userList(AuthUserListRequest.getDefaultInstance()).getUsersList()) {
             if (!user.equals(ROOT)) {
-                var _ = auth().userDelete(AuthUserDeleteRequest.newBuilder().setName(user).build());
+                var _ =
+                        memberAuth()
+                                .userDelete(
+                                        AuthUserDeleteRequest.newBuilder().setName(user).build());
             }
         }
-        var _ = auth().roleAdd(AuthRoleAddRequest.newBuilder().setName(NAME).build());
+        var _ = memberAuth().roleAdd(AuthRoleAddRequest.newBuilder().setName(NAME).build());
         var _ =
-                auth().userAdd(
+                memberAuth()
+                        .userAdd(
                                 AuthUserAddRequest.newBuilder()
                                         .setName(NAME)
                                         .setPassword(NAME)
@@ -279,7 +307,8 @@ final class SmallServer implements AutoCloseable {
         for (boolean hasMore = true; hasMore; ) {
             // A deletion of all keys at once may exceed the budget.
             RangeResponse some =
-                    keys().range(
+                    memberKeys()
+                            .range(
                                     RangeRequest.newBuilder()
                                             .setKey(ZERO)
                                             .setRangeEnd(ZERO)
@@ -287,7 +316,8 @@ final class SmallServer implements AutoCloseable {
                                             .build());
             long limit = some.getCount() > 1000 ? 5000 : 1;
             some =
-                    keys().range(
+                    memberKeys()
+                            .range(
                                     RangeRequest.newBuilder()
                                             .setKey(ZERO)
                                             .setRangeEnd(ZERO)
@@ -299,7 +329,8 @@ final class SmallServer implements AutoCloseable {
             if (some.getKvsCount() > 0) {
                 ByteString last = some.getKvs(some.getKvsCount() - 1).getKey();
                 revision =
-                        keys().deleteRange(
+                        memberKeys()
+                                .deleteRange(
                                         DeleteRangeRequest.newBuilder()
                                                 .setKey(ZERO)
                                                 .setRangeEnd(last.concat(ZERO))
@@ -328,11 +359,7 @@ final class SmallServer implements AutoCloseable {
         List<String> log = process.log();
         for (String line : log.subList(checkedLines, log.size())) {
             assertThat(line.length()).as(() -> "length of " + beginning(line)).isLessThan(64 << 10);
-            assertThat(
-                            Stream.of("OutOfMemoryError", "StackOverflowError", "request failed")
-                                    .anyMatch(line::contains))
-                    .as(() -> beginning(line))
-                    .isFalse();
+            assertThat(showsFault(line)).as(() -> beginning(line)).isFalse();
         }
         checkedLines = log.size();
         assertThat(process.handle().isAlive()).as("the server runs").isTrue();
@@ -344,10 +371,20 @@ final class SmallServer implements AutoCloseable {
                 .isLessThan(1 << 20);
     }
 
-    /** The end of the log, for the message of a failure. */
-    String lastLine() {
+    private static boolean showsFault(String line) {
+        return Stream.of("OutOfMemoryError", "StackOverflowError", "request failed")
+                .anyMatch(line::contains);
+    }
+
+    /** The first fault in the log, or else its end, for the message of a failure. */
+    String describeLog() {
+        List<String> log = process.log();
         return (process.handle().isAlive() ? "running: " : "ended: ")
-                + beginning(process.log().getLast());
+                + beginning(
+                        log.stream()
+                                .filter(SmallServer::showsFault)
+                                .findFirst()
+                                .orElse(log.getLast()));
     }
 
     private static String beginning(String line) {
@@ -359,6 +396,9 @@ final class SmallServer implements AutoCloseable {
         connection.shutdownNow();
         process.kill();
         process.close();
+        if (toUpstream != null) {
+            toUpstream.shutdownNow();
+        }
         if (upstream != null) {
             upstream.close();
         }
