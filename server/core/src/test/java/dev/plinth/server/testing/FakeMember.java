@@ -29,6 +29,9 @@ public final class FakeMember implements LocalMember {
     /** Whether entries are still to be applied. Those who wait for them are in {@link #late}. */
     public volatile boolean isBehind;
 
+    /** For how long the latest caller is prepared to wait for entries. */
+    public volatile long applyTimeoutNanos;
+
     /** Whether reads wait in {@link #late} too. */
     public volatile boolean confirmsReadsLate;
 
@@ -164,6 +167,7 @@ public final class FakeMember implements LocalMember {
 
     @Override
     public void awaitApplied(long index, long timeoutNanos, BarrierCallback barrier) {
+        applyTimeoutNanos = timeoutNanos;
         if (isBehind) {
             late.add(barrier);
         } else {

@@ -148,6 +148,15 @@ class CatalogStoreTest {
     }
 
     @Test
+    void deletedKeyspacesCountUpToALimit() throws RefusedException {
+        for (int id = 1; id <= 3000; id++) {
+            active("k", id, Address.NONE);
+            apply(new CatalogChange.Delete(id, 100, false));
+        }
+        refused("3000 keyspaces including the deleted ones", create("k", 5000, Address.NONE));
+    }
+
+    @Test
     void assignmentsOnlyMoveForward() throws RefusedException {
         long second = ReplicaIds.next(2);
         apply(

@@ -5,10 +5,14 @@ import static dev.plinth.server.http2.ReceiveWindow.STREAM_BYTES;
 import static io.netty.handler.codec.http2.Http2CodecUtil.DEFAULT_WINDOW_SIZE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 final class FlowControlTest extends OpenConnection {
     private static final int FRAME_BYTES = ServerStream.CHUNK_BYTES_MAX;
@@ -233,5 +237,26 @@ final class FlowControlTest extends OpenConnection {
         assertThat(client.exchange()).isEmpty();
         assertThat(client.headers(stream, post(), false).data(stream, bytes(1), false).exchange())
                 .containsExactly("GOAWAY " + stream + " FLOW_CONTROL_ERROR window is exceeded");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"8, 8", "9, 9", "10, 9"})
+    void otherWorkGetsItsTurnAfterARoundOf128KiB(int frames, int framesInRound) {
+        client.wideWindows();
+        Request request = ask(1);
+        Channel socket = client.socket();
+        // A full socket would end the round sooner.
+        socket.config().setWriteBufferHighWaterMark(1 << 20);
+        request.send(bytes(frames * FRAME_BYTES));
+        List<Integer> sentBefore = new ArrayList<>();
+        socket.eventLoop()
+                .execute(() ->
+                        sentBefore.add(
+                                ((FakeSocket) socket)
+                                        .outboundMessages().stream()
+                                                .mapToInt(part -> ((ByteBuf) part).readableBytes())
+                                                .sum()));
+        assertThat(client.exchange()).hasSize(frames);
+        assertThat(sentBefore).containsExactly(framesInRound * (16 << 10));
     }
 }

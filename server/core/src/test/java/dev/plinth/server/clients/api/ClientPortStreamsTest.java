@@ -6,6 +6,8 @@ import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveResponse;
+import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
+import dev.plinth.api.etcdserverpb.SnapshotRequest;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
@@ -179,5 +181,16 @@ final class ClientPortStreamsTest extends OpenClientPort {
             call.cancel("all is read", null);
             return all;
         }
+    }
+
+    @Test
+    void snapshotComesInPiecesOf32KiB() {
+        around.put(new byte[] {'k'}, 100_000);
+        around.backend.forceCommit();
+        List<Integer> sizes = new ArrayList<>();
+        MaintenanceGrpc.newBlockingStub(channel)
+                .snapshot(SnapshotRequest.getDefaultInstance())
+                .forEachRemaining(piece -> sizes.add(piece.getBlob().size()));
+        assertThat(sizes).startsWith(32 << 10, 32 << 10).allMatch(size -> size <= 32 << 10);
     }
 }

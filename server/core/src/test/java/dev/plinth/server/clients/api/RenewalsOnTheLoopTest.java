@@ -12,7 +12,9 @@ import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.FakeCall;
+import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.rpc.Headers;
+import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.testing.TestClock;
 import io.grpc.Status;
 import java.nio.file.Path;
@@ -21,6 +23,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -139,5 +142,18 @@ final class RenewalsOnTheLoopTest {
         // The token is ahead of this member. Its look-up stands for the loop's work.
         pool.remove().run();
         return call;
+    }
+
+    @Test
+    void callWaitsASecondForEntriesAndTheNextOneGetsTheResponse() {
+        around.member.isBehind = true;
+        CompletionStage<?> first = leases.timeToLive(LEASE, false);
+        assertThat(first).isNotDone();
+        assertThat(around.member.applyTimeoutNanos).isEqualTo(Duration.ofSeconds(1).toNanos());
+        around.member.late.removeFirst().failed(RefusedException.of(EtcdError.TIMEOUT));
+        assertThat(first).isCompletedExceptionally();
+        CompletionStage<?> next = leases.timeToLive(LEASE, false);
+        around.member.late.removeFirst().passed();
+        assertThat(next).isCompleted();
     }
 }

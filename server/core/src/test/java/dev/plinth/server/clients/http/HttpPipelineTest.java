@@ -3,12 +3,16 @@ package dev.plinth.server.clients.http;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.http2.ServerStream;
+import dev.plinth.server.http2.StreamListener;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
 import io.netty.handler.codec.http2.Http2CodecUtil;
 import io.netty.handler.codec.http2.Http2Flags;
 import io.netty.handler.codec.http2.Http2FrameTypes;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 final class HttpPipelineTest {
@@ -37,6 +41,29 @@ final class HttpPipelineTest {
         int lastFrame = response.writerIndex() - Http2CodecUtil.RST_STREAM_FRAME_LENGTH;
         assertThat(response.getByte(lastFrame + 3)).isEqualTo(Http2FrameTypes.RST_STREAM);
         assertThat(channel.isOpen()).isTrue();
+        channel.finishAndReleaseAll();
+    }
+
+    @Test
+    void connectionWithoutGrpcHasAtMost250Streams() {
+        List<ServerStream> streams = new ArrayList<>();
+        EmbeddedChannel channel = new EmbeddedChannel();
+        HttpPipeline.addHttp2Handlers(
+                channel.pipeline(),
+                (stream, _) -> {
+                    streams.add(stream);
+                    return StreamListener.discarding(stream);
+                });
+        ByteBuf sent = Unpooled.buffer().writeBytes(Http2CodecUtil.connectionPrefaceBuf());
+        sent.writeMedium(0).writeByte(Http2FrameTypes.SETTINGS).writeByte(0).writeInt(0);
+        for (int i = 0; i < 251; i++) {
+            sent.writeMedium(3).writeByte(Http2FrameTypes.HEADERS);
+            sent.writeByte(Http2Flags.END_HEADERS).writeInt(1 + 2 * i);
+            // These are POST, http and / in HPACK's static table.
+            sent.writeMedium(0x838684);
+        }
+        channel.writeInbound(sent);
+        assertThat(streams).hasSize(250);
         channel.finishAndReleaseAll();
     }
 }
