@@ -176,7 +176,8 @@ public sealed class EtcdException extends RuntimeException {
         Reason reason = Reason.of(status.getDescription());
         boolean mayBeApplied =
                 switch (status.getCode()) {
-                    case UNAVAILABLE, DEADLINE_EXCEEDED, CANCELLED, INTERNAL, DATA_LOSS -> true;
+                    case UNAVAILABLE -> reason != Reason.SENT_AWAY;
+                    case DEADLINE_EXCEEDED, CANCELLED, INTERNAL, DATA_LOSS -> true;
                     // The server also rejects some writes with this code, but then with a known
                     // text.
                     case UNKNOWN -> reason == Reason.OTHER;

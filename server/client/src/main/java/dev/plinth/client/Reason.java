@@ -91,7 +91,10 @@ public enum Reason {
     CLIENT_CLOSED(Code.CANCELLED, RpcClient.CLOSED_TEXT),
 
     /** Any other error; see the message. */
-    OTHER(Code.UNKNOWN, "");
+    OTHER(Code.UNKNOWN, ""),
+
+    /** Only from Plinth: the member waits for its disk, and has not carried out the call. */
+    SENT_AWAY(EtcdError.SENT_AWAY);
 
     private static final Map<String, Reason> BY_TEXT = new HashMap<>();
 

@@ -8,9 +8,9 @@ import java.util.Locale;
  * How often calls are retried, and with what pause. The policy applies to reads while servers are
  * unavailable, and to calls that were certainly never sent. It also applies to calls that were
  * rejected because their token had expired, because users or roles changed meanwhile, or because
- * the member is a learner or has just started. Attempts come in rounds: the client tries as many
- * servers as form a quorum, and pauses only after the last of them. It never retries a write that
- * may have been carried out, whatever the policy says.
+ * the member is a learner, has just started or waits for its disk. Attempts come in rounds: the
+ * client tries as many servers as form a quorum, and pauses only after the last of them. It never
+ * retries a write that may have been carried out, whatever the policy says.
  *
  * @param attemptsMax number of attempts including the first, at least 1
  * @param pause time between rounds

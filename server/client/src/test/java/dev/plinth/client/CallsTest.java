@@ -124,14 +124,15 @@ class CallsTest {
         }
     }
 
-    @Test
-    void writesAreRetriedIfAStartingMemberRejectsThem() {
+    @ParameterizedTest
+    @EnumSource(names = {"NOT_CAPABLE", "SENT_AWAY"})
+    void writesAreRetriedIfAMemberRejectsThemBeforeTheLog(Reason reason) {
         try (FakeServer server = new FakeServer();
                 PlinthClient client = PlinthClient.of(server.endpoint())) {
             server.onPut =
                     _ -> {
                         if (server.puts.size() < 3) {
-                            throw refusal(Reason.NOT_CAPABLE);
+                            throw refusal(reason);
                         }
                         return PutResponse.getDefaultInstance();
                     };

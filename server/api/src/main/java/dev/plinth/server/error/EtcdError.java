@@ -111,7 +111,7 @@ public enum EtcdError {
      * Not in etcd's server: this member waits for its disk, and has not proposed the request. After
      * exactly this text, etcd's Go client repeats even a write, at its next endpoint.
      */
-    SENT_AWAY(Code.UNAVAILABLE, "there is no connection available"),
+    SENT_AWAY(Code.UNAVAILABLE, /* prefix= */ "", "there is no connection available"),
 
     /** Not in etcd: the value of a quota key is invalid. */
     INVALID_NAMESPACE_QUOTA(

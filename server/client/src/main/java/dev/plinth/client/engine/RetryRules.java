@@ -75,6 +75,8 @@ public record RetryRules(
     boolean mayRetry(boolean isHarmless, Status failure, int serverCount) {
         return switch (EtcdError.of(failure.getDescription())) {
             case NOT_SUPPORTED_FOR_LEARNER -> serverCount > 1;
+            // The member has not proposed the request, because it waits for its disk.
+            case SENT_AWAY -> true;
             case NOT_CAPABLE -> retriesStartingMember;
             default -> isHarmless && failure.getCode() == Code.UNAVAILABLE;
         };

@@ -2,6 +2,7 @@ package dev.plinth.server.testing;
 
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.BarrierCallback;
+import dev.plinth.server.replication.member.DiskStatus;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.replication.member.Proposal;
 import dev.plinth.server.replication.member.RequestIds;
@@ -52,10 +53,23 @@ public final class FakeMember implements LocalMember {
     public volatile @Nullable String clusterVersion = "3.7.0";
     public volatile List<ClusterMember> members = List.of(member(1, false));
 
+    public volatile DiskStatus disk = DiskStatus.working(/* unstoredBytesMax= */ 0);
+    public volatile Runnable whileStuck = () -> {};
+
     /** A member that nobody can reach. */
     public static ClusterMember member(long id, boolean isLearner) {
         return new ClusterMember(
                 id, "m", List.of("http://h:2380"), List.of("http://h:2379"), isLearner);
+    }
+
+    @Override
+    public DiskStatus disk() {
+        return disk;
+    }
+
+    @Override
+    public void whileStuck(Runnable action) {
+        whileStuck = action;
     }
 
     @Override

@@ -59,6 +59,7 @@ public final class ErrorMapping {
      * connection.
      */
     public static boolean isFromService(Status status) {
-        return EtcdError.isServerText(status.getDescription());
+        return EtcdError.isServerText(status.getDescription())
+                || EtcdError.of(status.getDescription()) == EtcdError.SENT_AWAY;
     }
 }
