@@ -61,17 +61,20 @@ public final class NodeOutput {
 
     /**
      * Says whether this member's disk has been slow lately. While it is, a follower that
-     * {@linkplain #canApplyUnstored can apply unstored entries} puts its commit index into its
-     * responses to heartbeats. The leader then sends it each new commit index, and further entries
-     * in place of the committed ones that it has not acknowledged. etcd ignores that field.
+     * {@linkplain #canApplyUnstored can apply unstored entries} reports its applied index in its
+     * responses to heartbeats, as their commit index. The leader then sends it each new commit
+     * index, and no longer counts the applied entries as in flight. etcd ignores that field.
      */
     public void setDiskSlow(boolean isSlow) {
         isDiskSlow = isSlow;
     }
 
-    /** The commit index for a response to a heartbeat; 0 for none. */
+    /**
+     * The commit index for a response to a heartbeat; 0 for none. It ends at the applied entries,
+     * so that the leader stops sending when the application can take no more.
+     */
     long commitToReport() {
-        return isDiskSlow && canApplyUnstored() ? raft.log.committed() : 0;
+        return isDiskSlow && canApplyUnstored() ? raft.log.applied() : 0;
     }
 
     /** Whether entries that are not stored are committed, and may be applied. */

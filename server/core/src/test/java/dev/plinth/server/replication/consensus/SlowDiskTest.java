@@ -183,6 +183,15 @@ final class SlowDiskTest {
     }
 
     @Test
+    void leaderSendsOnlyOneWindowMoreThanAFollowerCanApply() {
+        OneMember sick = stallDiskOf(/* isLeader= */ false, 3);
+        sick.isApplyStalled = true;
+        fillBound();
+        assertThat(diskOf(sick).unstoredBytes())
+                .isLessThan(PeerTransport.IN_FLIGHT_BYTES_MAX + (1 << 20));
+    }
+
+    @Test
     void callsAreSentAwayInAnIdleClusterToo() {
         OneMember sick = stallDiskOf(/* isLeader= */ false, 3);
         fillBound();
