@@ -108,12 +108,11 @@ final class Stages {
             }
         }
         if (!isOk) {
-            assignStagesUntilCommit(timeline, /* index= */ 0);
+            assignStagesUntilCommit(timeline, /* batch= */ null);
             return;
         }
-        // The value of each span is the first index of the batch.
         List<Span> batches = timeline.applying().between(proposedNanos, endNanos);
-        if (!batches.isEmpty() && assignStagesUntilCommit(timeline, batches.getLast().value())) {
+        if (!batches.isEmpty() && assignStagesUntilCommit(timeline, batches.getLast())) {
             assignUpTo(batches.getLast().beginNanos(), Cause.APPLY_QUEUE);
             assignUpTo(endNanos, Cause.APPLY);
         }
@@ -121,13 +120,15 @@ final class Stages {
 
     /**
      * Assigns the stages in which entries were appended, written to the log and committed. It
-     * traces the next append whose last index is at least {@code index}. In the tracks that this
-     * method reads, the value of a span is its last log index.
+     * traces the next append that reaches into the batch. In the tracks that this method reads, the
+     * value of a span is its last log index.
      *
-     * @param index 0 if it is not known
+     * @param batch when the entry began to be applied, with the first index of its batch; null if
+     *     that is not known
      * @return whether the entries were committed before the call ended
      */
-    private boolean assignStagesUntilCommit(Timeline timeline, long index) {
+    private boolean assignStagesUntilCommit(Timeline timeline, @Nullable Span batch) {
+        long index = batch == null ? 0 : batch.value();
         Span appendedAsLeader = firstSpanCovering(timeline.appended(), assignedUpToNanos, index);
         Span receivedFromLeader = firstSpanCovering(timeline.received(), assignedUpToNanos, index);
         boolean isLeader =
@@ -136,10 +137,29 @@ final class Stages {
                                 || appendedAsLeader.endNanos() <= receivedFromLeader.endNanos());
         Span append = isLeader ? appendedAsLeader : receivedFromLeader;
         if (append == null) {
-            assignUpTo(endNanos, index == 0 ? Cause.LEADER : Cause.UNEXPLAINED);
+            // A member that cannot go on without its disk sends writes away before it proposes
+            // them.
+            boolean isDiskBusy =
+                    timeline.written().between(endNanos, endNanos).stream()
+                            .anyMatch(write ->
+                                    write.value() == SpanRing.RUNNING
+                                            && write.beginNanos() < startNanos);
+            Cause withoutEntry = isDiskBusy ? Cause.LOG_SYNC : Cause.LEADER;
+            assignUpTo(endNanos, index == 0 ? withoutEntry : Cause.UNEXPLAINED);
             return false;
         }
         assignUpTo(append.endNanos(), isLeader ? Cause.BATCH : Cause.LEADER);
+
+        Span commit =
+                firstSpanCovering(
+                        timeline.committed(),
+                        append.endNanos(),
+                        index == 0 ? append.value() : index);
+        if (batch != null && commit != null && !isWrittenBefore(timeline, append, batch)) {
+            // The entry was applied before it was stored here, so it waited only for the others.
+            assignUpTo(commit.endNanos(), Cause.MEMBERS);
+            return true;
+        }
         // Earlier writes to the log count too, since the entries had to wait for them.
         for (Span logWrite : timeline.written().between(assignedUpToNanos, endNanos)) {
             assignUpTo(logWrite.beginNanos(), Cause.LOG_WRITER);
@@ -148,16 +168,18 @@ final class Stages {
                 Span stored =
                         firstSpanCovering(timeline.stored(), append.endNanos(), append.value());
                 assignUpTo(stored == null ? endNanos : stored.endNanos(), Cause.RAFT_QUEUE);
-                Span commit =
-                        firstSpanCovering(
-                                timeline.committed(),
-                                append.endNanos(),
-                                index == 0 ? append.value() : index);
                 assignUpTo(commit == null ? endNanos : commit.endNanos(), Cause.MEMBERS);
                 return commit != null;
             }
         }
         return false;
+    }
+
+    private boolean isWrittenBefore(Timeline timeline, Span append, Span batch) {
+        Span write = firstSpanCovering(timeline.written(), append.endNanos(), append.value());
+        return write != null
+                && write.value() != SpanRing.RUNNING
+                && write.endNanos() <= batch.beginNanos();
     }
 
     /**

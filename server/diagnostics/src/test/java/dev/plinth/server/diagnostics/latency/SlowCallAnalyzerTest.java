@@ -103,6 +103,29 @@ class SlowCallAnalyzerTest {
     }
 
     @Test
+    void syncIsNotBlamedForAWriteThatWasAppliedWithoutIt() {
+        long start = now;
+        line.written().begin(start - 500 * MILLI);
+        line.received().mark(2, after(10));
+        line.committed().mark(2, after(70));
+        line.applying().mark(2, after(15));
+        String expected =
+                "waiting for other members 70.0ms, waiting for apply 15.0ms, waiting for the leader 10.0ms, applying and responding 5.0ms";
+        long end = after(5);
+        assertThat(explain(start)).isEqualTo(expected);
+        line.written().end(2, end);
+        assertThat(explain(start)).isEqualTo(expected);
+    }
+
+    @Test
+    void writeThatWasSentAwayHasWaitedForTheDisk() {
+        long start = now;
+        line.written().begin(start - 500 * MILLI);
+        assertThat(record.explain(start, start, 0, after(100), false))
+                .isEqualTo("writing and syncing the log 100.0ms");
+    }
+
+    @Test
     void failedWriteIsFollowedAsFarAsItGot() {
         long start = now;
         assertThat(record.explain(start, start, 0, after(100), false))
