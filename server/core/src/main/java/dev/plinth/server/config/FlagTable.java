@@ -380,7 +380,7 @@ public final class FlagTable {
         bool(
                 "force-new-cluster",
                 "false",
-                "Start a new cluster that has this member's data and no other members.");
+                "Start a new cluster that has this member's data and no other members. After a stall of its disk, that data can lack writes that the member has acknowledged.");
         bool("unsafe-no-fsync", "false", "Do not sync files. A crash can then lose data.");
         currentGroup = Group.OTHER;
         text("config-file", "", "Read all settings from this file. Other flags are ignored.");

@@ -212,8 +212,10 @@ final class RecoveryAdvice {
                     "The missing voters were a quorum by themselves. Whatever they acknowledged after index %d is lost.",
                     newest.lastIndex());
             appendLine(
-                    "That is nothing if %s was in touch with them to the end. If you can still get one of their directories, run this command again with it.",
+                    "That is nothing if %s was in touch with them to the end, and its disk kept up. If its disk was stalled, it can lack even writes that it has acknowledged itself.",
                     printableName(newest.memberId()));
+            appendLine(
+                    "If you can still get one of their directories, run this command again with it.");
         }
         long uncommittedEntries = newest.lastIndex() - newest.commitIndex();
         if (uncommittedEntries > 0) {

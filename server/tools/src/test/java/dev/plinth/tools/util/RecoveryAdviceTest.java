@@ -91,6 +91,7 @@ class RecoveryAdviceTest {
                         "The newest is d2",
                         "2 of 5 voters; missing: m3, m4, m5",
                         "acknowledged after index 100 is lost",
+                        "it can lack even writes that it has acknowledged itself",
                         "not known to be committed: 10.",
                         "plinth server FLAGS --data-dir d2 " + FORCE,
                         "Restart the clients",

@@ -33,6 +33,9 @@ import org.jspecify.annotations.Nullable;
  * commit index that the log has recorded. But that index lags behind, because it is only written
  * together with the next entry. So the dropped entries may already have been acknowledged to
  * clients.
+ *
+ * <p>The log can still lack writes that this member has acknowledged: with a slow disk, it responds
+ * as soon as a majority of the others has stored them.
  */
 public final class ForceNewCluster {
     private final WireForm form;
@@ -101,6 +104,8 @@ public final class ForceNewCluster {
                         others.keySet().stream().map(MemberIds::text).toList(),
                         "last-index",
                         commit,
+                        "consequence",
+                        "if this member's disk was stalled when it stopped, it can also lack writes that it has acknowledged itself; plinth util recover compares the directories",
                         "remedy",
                         "keep their directories and the backup until you have checked the data;"
                                 + " remove --force-new-cluster before you add a member");
