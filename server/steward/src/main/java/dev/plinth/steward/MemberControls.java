@@ -122,6 +122,9 @@ final class MemberControls implements Controls {
         if (host.transport().isCold(member.memberId())) {
             flags.add(Report.Flag.COLD);
         }
+        if (member.disk().isStalled()) {
+            flags.add(Report.Flag.DISK_STALLED);
+        }
         // The commit index is read first, so that the alarms are at least as new as the index.
         long committed = member.committedIndex();
         if (member.appliedIndex() >= committed && !opened.alarms().isActive(AlarmType.CORRUPT)) {

@@ -238,8 +238,11 @@ final class GroupReconciler {
                         id -> context.isCold(context.memberOf(id)),
                         /* successorSeed= */ task.clusterId + task.failures);
         // Wait until the proof's entry is applied, because raft ignores a change until it has been
-        // told that the previous one is applied.
-        if (change == null || progress.appliedIndex() <= proof.previousLastIndex()) {
+        // told that the previous one is applied. The planner counts on the leader, which can apply
+        // the entry without having stored it.
+        if (change == null
+                || progress.appliedIndex() <= proof.previousLastIndex()
+                || !hasStoredProof.test(group.id())) {
             retryLater(task);
         } else {
             boolean isRecent = now - proof.appliedNanos() <= PROOF_VALID_NANOS;

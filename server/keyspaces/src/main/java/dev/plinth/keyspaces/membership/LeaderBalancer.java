@@ -114,7 +114,12 @@ final class LeaderBalancer {
         List<LeaderBalanceRules.Load> loads = sampleLoads();
         boolean isRemovingMember =
                 !context.isMainStoreDamaged() && !context.catalog().leavingMembers().isEmpty();
-        if (now < backOffUntil || surveyor.isStopping() || isRemovingMember) {
+        // A replica on a stalled disk cannot store a new term, so it would stop serving if it
+        // handed over. It does that by itself when it must.
+        if (now < backOffUntil
+                || surveyor.isStopping()
+                || isRemovingMember
+                || context.isDiskStalled()) {
             return;
         }
         Set<Long> connected =
@@ -225,6 +230,7 @@ final class LeaderBalancer {
         return report != null
                 && !report.isStopping()
                 && !report.isDamaged()
+                && !report.isDiskStalled()
                 && (report.upNanos() >= UPTIME_NANOS_MIN
                         || report.memberId() == context.memberId());
     }

@@ -77,6 +77,21 @@ record LocalMembershipContext(
     }
 
     @Override
+    public boolean isDiskStalled() {
+        return mainStore.disk().isStalled()
+                || catalog().keyspaces().stream()
+                        .map(keyspace -> keyspaces.replica(keyspace.clusterId()))
+                        .anyMatch(replica ->
+                                replica != null
+                                        && replica.stopReason() == null
+                                        && replica.opened()
+                                                .consensus()
+                                                .member()
+                                                .disk()
+                                                .isStalled());
+    }
+
+    @Override
     public CompletionStage<Void> catchUp() {
         return new InternalProposer(mainStore).readBarrier();
     }

@@ -59,14 +59,15 @@ record LocalRaftGroup(ConsensusMember member, Membership membership, ClusterCall
     @Override
     public Set<Long> caughtUpIds() {
         Map<Long, ProgressStatus> all = member.progress();
-        ProgressStatus own = all.get(id());
+        // A leader with a slow disk has stored less than its followers.
+        long longest = all.values().stream().mapToLong(ProgressStatus::match).max().orElse(0);
         Set<Long> ids = new HashSet<>(Set.of(id()));
-        if (own != null) {
+        if (all.containsKey(id())) {
             all.forEach((id, progress) -> {
                 // In raft's states PROBE and SNAPSHOT, a replica counts as caught up only if it
                 // lacks no entry.
                 long lagMax = progress.state() == ReplicationState.REPLICATE ? LAG_MAX : 0;
-                if (progress.match() > 0 && own.match() - progress.match() <= lagMax) {
+                if (progress.match() > 0 && longest - progress.match() <= lagMax) {
                     ids.add(id);
                 }
             });

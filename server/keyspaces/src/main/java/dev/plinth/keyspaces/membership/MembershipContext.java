@@ -45,6 +45,9 @@ interface MembershipContext {
     /** Whether the main store no longer applies entries here, so that the catalog falls behind. */
     boolean isMainStoreDamaged();
 
+    /** Whether entries of the main store or of any keyspace are overdue at this member's disk. */
+    boolean isDiskStalled();
+
     /** Completes when the catalog and the members here are current. Needs a quorum. */
     CompletionStage<Void> catchUp();
 

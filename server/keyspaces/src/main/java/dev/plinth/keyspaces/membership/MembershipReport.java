@@ -13,6 +13,8 @@ import org.jspecify.annotations.Nullable;
  * @param upNanos for how long it has run its keyspaces
  * @param isDamaged whether its main store no longer applies entries, so that its catalog falls
  *     behind
+ * @param isDiskStalled whether entries of any of its stores are overdue at its disk. Release 0.5.0
+ *     does not say
  * @param leaving the members that its catalog marks for removal. The member reads these marks
  *     before it reads the state of its replicas
  * @param replicas its replicas that run, by cluster ID
@@ -24,6 +26,7 @@ record MembershipReport(
         long upNanos,
         boolean isStopping,
         boolean isDamaged,
+        boolean isDiskStalled,
         Set<Long> leaving,
         Map<Long, ReplicaStatus> replicas,
         Set<Long> troubled,

@@ -43,14 +43,21 @@ record MembershipSurvey(Map<Long, MembershipReport> reports) {
 
     /**
      * Whether a replica runs on a member that is not stopping, follows this leader, and has caught
-     * up.
+     * up. On a stalled disk, it has not: the replica of an idle group lacks nothing yet, but could
+     * not store the next entry.
      */
     boolean hasCaughtUp(Leader leader, long replicaId) {
         MembershipReport.ReplicaStatus replica = activeReplica(leader.clusterId(), replicaId);
         return replica != null
+                && !isOnStalledDisk(replicaId)
                 && replica.term() == leader.term()
                 && replica.leaderId() == leader.id()
                 && leader.view().caughtUp().contains(replicaId);
+    }
+
+    boolean isOnStalledDisk(long replicaId) {
+        MembershipReport report = reportOf(replicaId);
+        return report != null && report.isDiskStalled();
     }
 
     /** What a replica reports; null unless it runs on a member that is not stopping. */

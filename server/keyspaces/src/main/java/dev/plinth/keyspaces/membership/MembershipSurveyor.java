@@ -149,6 +149,7 @@ final class MembershipSurveyor {
                 mailbox.now(),
                 isStopping,
                 context.isMainStoreDamaged(),
+                context.isDiskStalled(),
                 catalog.leavingMembers(),
                 replicas,
                 troubled,

@@ -53,13 +53,15 @@ record ShutdownLeaderTransfer(MembershipContext context, MembershipSurveyor surv
             if (group == null || leader == null || leader.id() != group.id()) {
                 continue;
             }
-            // Prefer a voter that has caught up, then one that is neither damaged nor leaving, then
+            // Prefer a voter that has caught up and whose disk works, then one that is neither
+            // damaged nor leaving, then
             // a warm one, and then the one that leads the fewest groups.
             leader.view().voters().stream()
                     .filter(id -> id != group.id() && mightBeRunning(survey, leader, id))
                     .min(
-                            Comparator.<Long, Boolean>comparing(
-                                            id -> !leader.view().caughtUp().contains(id))
+                            Comparator.<Long, Boolean>comparing(id ->
+                                            !leader.view().caughtUp().contains(id)
+                                                    || survey.isOnStalledDisk(id))
                                     .thenComparing(id -> !isIntactAndNotLeaving(survey, id))
                                     .thenComparing(id -> context.isCold(context.memberOf(id)))
                                     .thenComparing(id ->

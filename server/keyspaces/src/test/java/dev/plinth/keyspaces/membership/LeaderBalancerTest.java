@@ -68,6 +68,21 @@ class LeaderBalancerTest {
     }
 
     @Test
+    void memberWithAStalledDiskNeitherGivesNorGetsLeaderships() {
+        begin(1, 1, 1, 1, 1, 1);
+        world.member(1).isDiskStalled = true;
+        world.pass(300);
+        assertThat(world.leaderCounts()).containsExactly(6L, 0L, 0L);
+        world.member(1).isDiskStalled = false;
+        world.member(2).isDiskStalled = true;
+        world.pass(300);
+        assertThat(world.leaderCounts()).containsExactly(3L, 0L, 3L);
+        var _ = world.member(1).agent().handOverAll();
+        world.pass(1);
+        assertThat(world.leaderCounts()).containsExactly(0L, 0L, 6L);
+    }
+
+    @Test
     void stoppingMemberHandsOverToAColdOneOnlyIfNoneIsWarm() {
         begin(1, 1, 1, 1);
         world.member(2).isCold = true;

@@ -233,6 +233,15 @@ class MembershipControllerTest {
     }
 
     @Test
+    void idleReplicaOnAStalledDiskStandsInForNobody() {
+        begin(3, 2);
+        world.member(3).isDiskStalled = true;
+        assertThat(outcome(world.member(1).preconditions().checkAbsence(Set.of(2L))))
+                .contains("too few replicas");
+        assertThat(outcome(world.member(1).preconditions().checkAbsence(Set.of(3L)))).isEmpty();
+    }
+
+    @Test
     void etcdGetsNoVoteButCanBeRemoved() {
         begin(3, 2);
         assertThat(outcome(world.member(1).preconditions().checkNewVoter())).contains("--learner");

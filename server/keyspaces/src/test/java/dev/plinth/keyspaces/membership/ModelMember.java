@@ -47,6 +47,7 @@ final class ModelMember {
     boolean listsNoMembers;
 
     boolean isDamaged;
+    boolean isDiskStalled;
     boolean isCold;
     boolean isLossy;
     boolean wasMarked;
@@ -236,6 +237,11 @@ final class ModelMember {
         @Override
         public boolean isMainStoreDamaged() {
             return isDamaged;
+        }
+
+        @Override
+        public boolean isDiskStalled() {
+            return isDiskStalled;
         }
 
         @Override

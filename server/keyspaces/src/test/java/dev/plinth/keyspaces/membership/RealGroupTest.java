@@ -92,6 +92,22 @@ class RealGroupTest {
     }
 
     @Test
+    void leaderDoesNotCountOnItselfWhileItsDiskStalls() throws Exception {
+        Node founder = found();
+        join(2);
+        Node third = join(3);
+        runUntil(() -> founder.replica.view().confState().voters().size() == 3);
+        pass(3);
+        founder.isLogStalled = true;
+        leaving.add(3L);
+        pass(3);
+        // The founder and the second replica could not commit anything.
+        assertThat(third.replica.view().members()).containsKey(3L);
+        founder.isLogStalled = false;
+        runUntil(() -> !founder.replica.view().members().containsKey(3L));
+    }
+
+    @Test
     void everyWayToChangeTheVotersAsksTheDependents() throws Exception {
         Node founder = found();
         listed.put(2L, listing(2, true));
@@ -202,6 +218,7 @@ class RealGroupTest {
         final long id;
         final MembershipController agent =
                 new MembershipController(this, clock, ModelMember.SILENT);
+        boolean isLogStalled;
         private long leaderId;
 
         Node(WholeMember.@Nullable Joining joining) throws IOException, StartException {
@@ -233,7 +250,9 @@ class RealGroupTest {
 
         void turn() {
             for (WholeMember.Loop loop : LOOPS) {
-                replica.agent(loop).doWork();
+                if (loop != WholeMember.Loop.WAL || !isLogStalled) {
+                    replica.agent(loop).doWork();
+                }
             }
             if (leaderId != replica.member().leaderId()) {
                 leaderId = replica.member().leaderId();
@@ -316,6 +335,11 @@ class RealGroupTest {
 
         @Override
         public boolean isMainStoreDamaged() {
+            return false;
+        }
+
+        @Override
+        public boolean isDiskStalled() {
             return false;
         }
 

@@ -34,6 +34,9 @@ public record Safety(Survey survey) {
     /** The reason if a linearizable read has failed. */
     public static final String NO_QUORUM = "no quorum confirms a leader";
 
+    /** The reason if this member has not stored a recent entry. */
+    public static final String OWN_DISK_BEHIND = "this member's disk is behind";
+
     /** The reason if all places for learners are taken. */
     public static final String TOO_MANY_LEARNERS =
             "there is no room for another learner; raise --max-learners on all members";
@@ -65,8 +68,29 @@ public record Safety(Survey survey) {
                 };
         // Every step needs a quorum, except this member's own stop or restart. For those, the
         // member need not know the latest state, which it cannot learn if damage has stalled it.
-        boolean stopsThisMember = step instanceof Step.Restart || step instanceof Step.Stop;
-        return objection != null || stopsThisMember || survey.hasQuorum() ? objection : NO_QUORUM;
+        if (objection != null || stopsThisMember(step)) {
+            return objection;
+        }
+        if (!survey.hasQuorum()) {
+            return NO_QUORUM;
+        }
+        // A leader whose disk hangs may still have to hand over.
+        return step instanceof Step.HandOver || step instanceof Step.Wait ? null : ownDiskProblem();
+    }
+
+    private static boolean stopsThisMember(Step step) {
+        return step instanceof Step.Restart || step instanceof Step.Stop;
+    }
+
+    /**
+     * Why this member's own disk rules out a step; null if it works. The quorum proves nothing
+     * about it, because a member passes reads without its disk.
+     */
+    private @Nullable String ownDiskProblem() {
+        return here().ownReport().hasFlag(Report.Flag.DISK_STALLED)
+                        || !hasStoredRecentEntry(here().selfId())
+                ? OWN_DISK_BEHIND
+                : null;
     }
 
     // --- the state of one member ---
@@ -136,7 +160,10 @@ public record Safety(Survey survey) {
         if (report != null && report.hasFlag(Report.Flag.STOPPING)) {
             return name + " is stopping";
         }
-        return hasCaughtUp(member) ? null : name + " is catching up, or cannot store entries";
+        boolean isStalled = report != null && report.hasFlag(Report.Flag.DISK_STALLED);
+        return hasCaughtUp(member) && !isStalled
+                ? null
+                : name + " is catching up, or cannot store entries";
     }
 
     /**
@@ -145,12 +172,11 @@ public record Safety(Survey survey) {
      * enough that the entry is committed.
      */
     private boolean hasCaughtUp(ClusterMember member) {
-        return !member.name().isEmpty() && hasStoredRecentEntry(member);
+        return !member.name().isEmpty() && hasStoredRecentEntry(member.id());
     }
 
-    private boolean hasStoredRecentEntry(ClusterMember member) {
-        return survey.storedIndex(member.id()).orElse(survey.committedIndex())
-                >= survey.recentIndex();
+    private boolean hasStoredRecentEntry(long id) {
+        return survey.storedIndex(id).orElse(survey.committedIndex()) >= survey.recentIndex();
     }
 
     /**
@@ -171,8 +197,9 @@ public record Safety(Survey survey) {
                 step instanceof Step.Promote(ClusterMember one) ? Stream.of(one) : Stream.empty();
         Report.Running view =
                 step instanceof Step.Restart ? survey.leaderOrOwnReport() : here().ownReport();
-        return Stream.concat(view.voters().stream(), learner)
-                .anyMatch(member -> isUp(member) && !hasStoredRecentEntry(member));
+        return (!stopsThisMember(step) && !hasStoredRecentEntry(here().selfId()))
+                || Stream.concat(view.voters().stream(), learner)
+                        .anyMatch(member -> isUp(member) && !hasStoredRecentEntry(member.id()));
     }
 
     /** Whether a member will never run again, because its pod waits for another id. */
@@ -298,8 +325,8 @@ public record Safety(Survey survey) {
     // --- maintenance tasks ---
 
     /**
-     * Why the cluster is not well enough for work that can wait; null if it is. All other voters
-     * must be sound, and must have been connected for some time.
+     * Why the cluster is not well enough for work that can wait; null if it is. This member's disk
+     * must work. All other voters must be sound, and must have been connected for some time.
      */
     public @Nullable String healthProblem(long steadyNanos) {
         if (!survey.hasQuorum() || here().leaderId() == 0) {
@@ -307,6 +334,9 @@ public record Safety(Survey survey) {
         }
         if (!here().membersWithAlarm(AlarmType.CORRUPT).isEmpty()) {
             return "the alarm CORRUPT is raised";
+        }
+        if (ownDiskProblem() != null) {
+            return OWN_DISK_BEHIND;
         }
         for (ClusterMember voter : here().otherVoters()) {
             String problem = healthProblem(voter, steadyNanos);

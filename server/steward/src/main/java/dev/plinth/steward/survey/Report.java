@@ -159,7 +159,10 @@ public sealed interface Report {
         /** It has applied the log up to its commit index, and has no CORRUPT alarm. */
         SUSPECTS_NOBODY,
         /** Its process is still warming up. */
-        COLD
+        COLD,
+
+        /** Entries are overdue at its disk. It may still apply them, and pass reads. */
+        DISK_STALLED
     }
 
     /**

@@ -100,6 +100,7 @@ public final class ReportJson {
             case CHANGING -> "isChanging";
             case SUSPECTS_NOBODY -> "suspectsNobody";
             case COLD -> "isCold";
+            case DISK_STALLED -> "isDiskStalled";
         };
     }
 

@@ -25,8 +25,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * A pattern has a letter for each member, and the first one asks. A voter is Up, Down, Stopping,
- * Behind, an Etcd, X for damaged, Asking for a repair, or Waiting without its data. Lower case is a
- * learner, and r a replica.
+ * Behind, Hung at its disk, an Etcd, X for damaged, Asking for a repair, or Waiting without its
+ * data. Lower case is a learner, and r a replica.
  */
 class SafetyTest {
     private static ClusterMember member(String pattern, int i) {
@@ -51,6 +51,7 @@ class SafetyTest {
                         case 'X' -> Set.of(Report.Flag.DAMAGED);
                         case 'S' -> Set.of(Report.Flag.STOPPING);
                         case 'R' -> Set.of(Report.Flag.REPLICA);
+                        case 'H' -> Set.of(Report.Flag.DISK_STALLED);
                         default -> Set.of();
                     };
             reports.put(
@@ -243,6 +244,37 @@ class SafetyTest {
             Safety safety = new Safety(new Survey(stalled.here(), true, 10, new Reports(reports)));
             assertThat(safety.allows(new Step.Restart())).isEqualTo(index == 11);
         }
+    }
+
+    /** It passes linearizable reads, so the quorum does not hold it back. */
+    @ParameterizedTest
+    @CsvSource({"HUU", "BUU", "hUU"})
+    void memberWithoutItsDiskOnlyStopsOrHandsOver(String pattern) {
+        for (Step step :
+                List.of(
+                        new Step.Defragment(true),
+                        new Step.ListPrefixes(),
+                        new Step.AddLearner(9, List.of("url9")))) {
+            assertThat(safety(pattern).allows(step)).as("%s", step).isFalse();
+            assertThat(objection("UUU", step)).isEmpty();
+        }
+        assertThat(safety(pattern).healthProblem(0)).isEqualTo(Safety.OWN_DISK_BEHIND);
+        assertThat(objection(pattern, new Step.Stop())).isEmpty();
+        assertThat(objection(pattern, new Step.HandOver(member(pattern, 1)))).isEmpty();
+    }
+
+    @Test
+    void memberWithAStalledDiskNeitherLeadsNorStandsIn() {
+        String reason = "m1 is catching up, or cannot store entries";
+        assertThat(objection("UHU", new Step.HandOver(member("UHU", 1)))).isEqualTo(reason);
+        assertThat(objection("UHU", new Step.Stop())).isEqualTo(reason);
+        assertThat(objection("UHUUU", new Step.Stop())).isEmpty();
+    }
+
+    @Test
+    void learnerWaitsForItsOwnDiskToStoreTheProbe() {
+        assertThat(safety("bUU").awaitsMembers(new Step.Defragment(false))).isTrue();
+        assertThat(safety("bUU").awaitsMembers(new Step.Stop())).isFalse();
     }
 
     @Test

@@ -209,6 +209,15 @@ public final class HandOver {
             connection.send(TakeOverMessage.of(TakeOverConnection.REFUSED, "reason", reason));
             return;
         }
+        if (member.consensus().member().disk().isStalled()) {
+            // The member may still serve, but could neither finish its stop nor start again.
+            connection.send(
+                    TakeOverMessage.of(
+                            TakeOverConnection.REFUSED,
+                            "reason",
+                            "the member's disk stalls; try again when it has caught up"));
+            return;
+        }
         List<ListeningSocket> offered = offerSockets(connection, member);
         connection.receive().requireVerb(TakeOverConnection.PREPARE);
         log.info("hand-over: preparing", "new-pid", connection.peer().pid());

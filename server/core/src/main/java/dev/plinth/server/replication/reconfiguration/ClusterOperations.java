@@ -269,7 +269,9 @@ public final class ClusterOperations implements ClusterCalls {
         if (learner == null) {
             throw RefusedException.of(EtcdError.MEMBER_NOT_FOUND);
         }
-        if (learner.match() < READY_LOG_FRACTION * own.match()) {
+        // A leader with a slow disk has stored less than is committed.
+        long lastIndex = Math.max(own.match(), status.hardState().commit());
+        if (learner.match() < READY_LOG_FRACTION * lastIndex) {
             throw RefusedException.of(EtcdError.LEARNER_NOT_READY);
         }
     }
