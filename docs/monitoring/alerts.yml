@@ -53,6 +53,32 @@ groups:
           severity: critical
         annotations:
           summary: "the disk of {{ $labels.instance }} hangs: a log sync has been running for {{ $value }} s"
+      - alert: PlinthDiskStalls
+        expr: >-
+          (plinth_wal_stall_seconds{job="plinth"} > 5)
+          * on (job, instance) group_left (directory, device) plinth_wal_location{job="plinth"}
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.device }} on {{ $labels.instance }} has been behind the log in {{ $labels.directory }} for {{ $value }} s; stop no other member"
+      # Each member knows only of its own disk, so this subtracts the other voters whose disks stall.
+      - alert: PlinthNoSpareMember
+        expr: >-
+          min by (job) (plinth_server_spare_voters{job="plinth"} and on (job, instance) plinth_wal_stall_seconds{job="plinth"} > 5)
+          < count by (job) (plinth_wal_stall_seconds{job="plinth"} > 5 unless on (job, instance) etcd_server_is_learner{job="plinth"} == 1)
+        labels:
+          severity: critical
+        annotations:
+          summary: "a disk stalls, and the cluster has no spare member meanwhile; plinth ctl doctor names the disk"
+      - alert: PlinthDiskStutters
+        expr: >-
+          (plinth_wal_slow_sync_ratio{job="plinth"} >= 0.1)
+          * on (job, instance) group_left (directory, device) plinth_wal_location{job="plinth"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "slow syncs in {{ $labels.directory }} on {{ $labels.device }} of {{ $labels.instance }} take {{ $value | humanizePercentage }} of the time"
       - alert: EtcdDatabaseNearQuota
         expr: >-
           etcd_mvcc_db_total_size_in_bytes{job="plinth"} / etcd_server_quota_backend_bytes{job="plinth"} > 0.9

@@ -147,7 +147,8 @@ spec:
             - {name: keyspace-{{ . }}, containerPort: {{ . }}}
             {{- end }}
           {{- /* A warm voter does not help the clients of the replicas' Service. */}}
-          {{- $ready := ternary "/readyz?prefer_warm" "/readyz" (and (not (empty .Values.waitForWarmUp)) (not $isReplica)) }}
+          {{- /* A member can serve with a hung disk. Rolling updates and evictions must not count on it. */}}
+          {{- $ready := ternary "/readyz?disk_stall&prefer_warm" "/readyz?disk_stall" (and (not (empty .Values.waitForWarmUp)) (not $isReplica)) }}
           {{- range $probe, $path := dict "startupProbe" "/livez" "livenessProbe" "/livez" "readinessProbe" $ready }}
           {{ $probe }}:
             {{- merge (dict "httpGet" (dict "path" $path "port" "metrics")) (get $.Values $probe) | toYaml | nindent 12 }}

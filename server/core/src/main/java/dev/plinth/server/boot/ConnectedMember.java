@@ -164,8 +164,10 @@ public final class ConnectedMember {
                 core.newServiceContext(
                         context, engine, cluster, threads, assembly.passwords, assembly.random);
 
-        // Registers a gauge for each state in which this store refuses valid calls.
-        new MemberMetrics(context.metrics()).registerRefusalGauges(services.state());
+        MemberMetrics metrics = new MemberMetrics(context.metrics());
+        metrics.registerRefusalGauges(services.state());
+        metrics.registerDiskStalls(
+                services.state(), () -> consensus.slowSyncs().share(clock.monotonicNanos()));
         periodic = new PeriodicTasks(context, engine, core.receivedSnapshots(), services, remote);
         timers = periodic.createTimers(consensus, core.auth(), corruption);
         addDamageTasks.accept(timers);

@@ -25,6 +25,7 @@ import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.fair.Fairness;
 import dev.plinth.server.clients.listener.SocketLoops;
+import dev.plinth.server.clients.status.DiskStallReporter;
 import dev.plinth.server.clients.status.DiskWatchdog;
 import dev.plinth.server.clients.status.StatusEndpoints;
 import dev.plinth.server.config.CompatVersion;
@@ -267,6 +268,7 @@ final class ProcessAssembly {
                                 EXPIRY_CHECK_SECONDS,
                                 EXPIRY_CHECK_SECONDS,
                                 TimeUnit.SECONDS);
+        reportDiskStalls(services, consensus);
         shortenFirstElection(engine, consensus, transport, services.threads().timer());
         parts.onClose(
                 "extensions",
@@ -284,6 +286,31 @@ final class ProcessAssembly {
                                 UNCLAIMED_SOCKET_TIMEOUT_SECONDS,
                                 TimeUnit.SECONDS);
         return assembly.openedMember();
+    }
+
+    /**
+     * The reporter does not run with the periodic tasks, because some of those wait for the disk.
+     */
+    private void reportDiskStalls(ServiceContext main, Consensus consensus) {
+        DiskStallReporter reporter =
+                new DiskStallReporter(
+                        consensus.member(),
+                        main.state().otherStores(),
+                        consensus.slowSyncs(),
+                        new DiskStallReporter.Location(
+                                context.dir().wal().toAbsolutePath().toString(),
+                                checked.storage().logDevice()),
+                        clock,
+                        log);
+        reporter.registerLocation(metrics);
+        var _ =
+                main.threads()
+                        .timer()
+                        .scheduleWithFixedDelay(
+                                reporter::logChanges,
+                                DiskStallReporter.INTERVAL_NANOS,
+                                DiskStallReporter.INTERVAL_NANOS,
+                                TimeUnit.NANOSECONDS);
     }
 
     private WarmUpWait warmUpWait(ServiceContext main) {

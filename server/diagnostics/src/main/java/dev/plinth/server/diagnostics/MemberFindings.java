@@ -18,4 +18,12 @@ public record MemberFindings(
         String version,
         List<Diagnosis> findings,
         boolean isReplica,
-        @Nullable SlowCallReport slowCalls) {}
+        @Nullable SlowCallReport slowCalls) {
+    /** Whether the member has found that its disk stalls. */
+    public boolean hasStalledDisk() {
+        return findings.stream()
+                .anyMatch(finding ->
+                        finding.topic().equals("disk")
+                                && finding.text().startsWith(RuleEvaluation.DISK_STALL));
+    }
+}

@@ -54,6 +54,9 @@ public final class RuleEvaluation {
     /** The finding of a follower that has {@code --backup-url}. */
     public static final String BACKUP_BY_LEADER = "the leader makes it";
 
+    /** The first words of the finding of a member whose disk stalls, and of no other finding. */
+    static final String DISK_STALL = "writing the log";
+
     final MemberFacts facts;
     final MetricsPage metrics;
     private final List<Diagnosis> findings = new ArrayList<>();
@@ -117,12 +120,7 @@ public final class RuleEvaluation {
      */
     private void checkShortages() {
         for (Obstacle each : Obstacle.values()) {
-            boolean isRefusing =
-                    metrics.all("plinth_server_refusing").stream()
-                            .anyMatch(series ->
-                                    series.value() > 0
-                                            && series.label("reason").equals(each.label()));
-            if (isRefusing && each.isShortage()) {
+            if (isRefusing(each) && each.isShortage()) {
                 String topic =
                         switch (each) {
                             case QUOTA -> "quota";
@@ -132,6 +130,12 @@ public final class RuleEvaluation {
                 addFinding(Severity.ERROR, topic, each.text(), each.remedy());
             }
         }
+    }
+
+    boolean isRefusing(Obstacle obstacle) {
+        return metrics.all("plinth_server_refusing").stream()
+                .anyMatch(series ->
+                        series.value() > 0 && series.label("reason").equals(obstacle.label()));
     }
 
     private void checkPrefixQuotas() {

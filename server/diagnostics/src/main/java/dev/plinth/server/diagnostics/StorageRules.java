@@ -1,8 +1,11 @@
 package dev.plinth.server.diagnostics;
 
+import dev.plinth.server.clients.call.Obstacle;
 import dev.plinth.server.diagnostics.Diagnosis.Severity;
 import dev.plinth.server.diagnostics.MetricsPage.Reading;
 import dev.plinth.server.observability.SafeText;
+import dev.plinth.server.replication.member.DiskStatus;
+import dev.plinth.server.timeline.SlowSyncs;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -46,6 +49,7 @@ final class StorageRules {
     static void apply(RuleEvaluation evaluation) {
         StorageRules rules = new StorageRules(evaluation);
         rules.checkFiles();
+        rules.checkStall();
         rules.checkDisk();
         rules.checkQuota();
         rules.checkCompaction();
@@ -88,15 +92,67 @@ final class StorageRules {
         }
     }
 
-    private void checkDisk() {
+    private void checkStall() {
+        double stallSeconds = metrics.sum("plinth_wal_stall_seconds");
         double runningSyncSeconds = metrics.sum("plinth_wal_sync_running_seconds");
-        if (runningSyncSeconds > 1) {
+        double slowShare = metrics.sum("plinth_wal_slow_sync_ratio");
+        if (stallSeconds > 0) {
+            evaluation.addFinding(
+                    Severity.ERROR,
+                    "disk",
+                    describeStall(stallSeconds),
+                    "Look at the kernel's log and at the storage behind it, and stop no other member. See docs/operate/slow-disk.md.");
+        } else if (runningSyncSeconds > 1) {
             evaluation.addFinding(
                     Severity.ERROR,
                     "disk",
                     "a sync of the log has been running for " + Amounts.seconds(runningSyncSeconds),
                     "The disk hangs: look at the kernel's log and at the storage behind it.");
+        } else if (slowShare >= SlowSyncs.STUTTER_SHARE) {
+            evaluation.addFinding(
+                    Severity.WARNING,
+                    "disk",
+                    "slow syncs of the log"
+                            + logLocation()
+                            + " took "
+                            + Amounts.percent(slowShare)
+                            + " of the last minute",
+                    "Look for a throttled volume, or another program that writes to the disk. See docs/operate/slow-disk.md.");
         }
+    }
+
+    private String describeStall(double seconds) {
+        double unstoredBytes = metrics.sum("plinth_wal_unstored_bytes");
+        double limitBytes = metrics.sum("plinth_wal_unstored_limit_bytes");
+        String effect = "";
+        if (evaluation.isRefusing(Obstacle.DISK_STALL)) {
+            effect = ", so the member sends calls away";
+        } else if (unstoredBytes > 0 && limitBytes > 0) {
+            effect =
+                    ", and is %s behind, of at most %s"
+                            .formatted(Amounts.bytes(unstoredBytes), Amounts.bytes(limitBytes));
+        }
+        return RuleEvaluation.DISK_STALL
+                + logLocation()
+                + " has stalled for "
+                + Amounts.seconds(seconds)
+                + effect
+                + "; "
+                + DiskStatus.describeSpareVoters((long) metrics.sum("plinth_server_spare_voters"));
+    }
+
+    /** Returns a text such as " in /var/lib/etcd/member/wal on sdb"; empty for a keyspace. */
+    private String logLocation() {
+        return metrics.all("plinth_wal_location").stream()
+                .map(each ->
+                        SafeText.of(
+                                " in " + each.label("directory") + " on " + each.label("device")))
+                .findFirst()
+                .orElse("");
+    }
+
+    private void checkDisk() {
+
         double free =
                 metrics.all("plinth_disk_free_bytes").stream()
                         .mapToDouble(Reading::value)

@@ -92,6 +92,32 @@ class RuleEvaluationTest {
                 .toList();
     }
 
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    0 | 0 | , and is 1.0 MiB behind, of at most 8.0 MiB; the cluster has no spare member meanwhile
+                    1 | 1 | , so the member sends calls away; at most 1 more voter can fail meanwhile
+                    """)
+    void stallNamesTheDiskAndWhatIsLeft(int spareVoters, int sendsAway, String ending) {
+        List<Diagnosis> findings =
+                examine(
+                        Set.of(),
+                        "plinth_wal_location{directory=\"/wal\",device=\"sdb\"} 1",
+                        "plinth_wal_stall_seconds 7",
+                        "plinth_wal_sync_running_seconds 7",
+                        "plinth_wal_unstored_bytes 1048576",
+                        "plinth_wal_unstored_limit_bytes 8388608",
+                        "plinth_server_refusing{reason=\"disk-stall\"} " + sendsAway,
+                        "plinth_server_spare_voters " + spareVoters);
+        assertThat(findings)
+                .filteredOn(finding -> finding.level() != Severity.OK)
+                .extracting(Diagnosis::text)
+                .containsExactly("writing the log in /wal on sdb has stalled for 7.0 s" + ending);
+        assertThat(new MemberFindings("a", "v", findings, false, null).hasStalledDisk()).isTrue();
+    }
+
     @Test
     void aHealthyMemberHasOneGoodFindingPerTopic() {
         List<Diagnosis> findings = examine(Set.of());
@@ -123,6 +149,7 @@ class RuleEvaluationTest {
                     plinth_disk_free_bytes{folder="data"} 2e+08 | WARNING | only 190.7 MiB are free
                     etcd_disk_wal_fsync_duration_seconds_bucket{le="0.002"} 900 | WARNING | syncs of the log are slow: p99 57.8 ms
                     plinth_storage_warning{folder="data",check="fs",level="error"} 1 | WARNING | the storage check at the start objects to: fs
+                    plinth_wal_slow_sync_ratio 0.3 | WARNING | slow syncs of the log took 30 % of the last minute
                     plinth_scrub_damage_total 1 | ERROR | scrubbing has found damaged files
                     plinth_audit_failing 1 | WARNING | the audit log cannot be written
                     etcd_mvcc_db_total_size_in_bytes 8.5e+08 | WARNING | the database has 810.6 MiB, 85 % of its quota

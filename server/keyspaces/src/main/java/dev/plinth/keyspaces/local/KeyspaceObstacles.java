@@ -3,8 +3,10 @@ package dev.plinth.keyspaces.local;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.clients.call.Obstacle;
+import dev.plinth.server.replication.member.DiskStatus;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.IntFunction;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
@@ -63,6 +65,10 @@ public record KeyspaceObstacles(
     public static List<FoundObstacle> inReplica(Replica replica) {
         List<FoundObstacle> found = new ArrayList<>();
         for (Obstacle each : Obstacle.of(replica.services().state())) {
+            if (each == Obstacle.DISK_STALL) {
+                // See below: the watchdog knows this case and others.
+                continue;
+            }
             String text = each.isShortage() ? each.text() + ". " + each.remedy() : "";
             if (each == Obstacle.DAMAGE) {
                 text =
@@ -77,9 +83,14 @@ public record KeyspaceObstacles(
                             "damaged-page",
                             "a page of its database is damaged, so calls that need it fail"));
         }
-        String stall = replica.watchdog().stallReason();
-        if (stall != null) {
-            found.add(new FoundObstacle("disk-stall", stall));
+        DiskStatus disk = replica.services().state().member().disk();
+        if (replica.watchdog().stopsWritesOf(disk)) {
+            String reason = disk.isBlocked() ? null : replica.watchdog().stallReason();
+            found.add(
+                    new FoundObstacle(
+                            Obstacle.DISK_STALL.label(),
+                            Objects.requireNonNullElse(
+                                    reason, "this member's disk stalls, so it sends calls away")));
         }
         return found;
     }

@@ -167,8 +167,8 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
 
     /** Lets the main store and the replicas learn from each other that the disk hangs. */
     public void shareWatchdogWith(OpenedMember mainStore, OtherStores others) {
-        watchdog.watch(mainStore);
-        others.setDiskStallSupplier(watchdog::stallReason);
+        watchdog.watchMainStore(mainStore);
+        others.setLogs(watchdog);
     }
 
     public IncrementalDeleter deleter() {

@@ -150,8 +150,8 @@ final class RunningReplica implements Replica {
                                 lifecycle.markStopped(
                                         StopReason.Kind.REMOVED, "its group has removed it"));
         openedMember = assembly.openedMember();
-        sharedWatchdog.watch(openedMember);
-        watchdog = assembly.watchdog().or(sharedWatchdog);
+        sharedWatchdog.watchKeyspace(openedMember);
+        watchdog = assembly.watchdog().or(() -> sharedWatchdog);
         Consensus consensus = openedMember.consensus();
         lifecycle.refuseRequestsWith(consensus::close);
         for (MemberExtension each : extensions) {

@@ -110,7 +110,9 @@ class HungDiskTest {
                 assertThat(idle.replica().watchdog().stallReason())
                         .contains("disk hangs")
                         .doesNotContain("busy");
-                assertThat(others.diskStall()).contains("disk hangs");
+                assertThat(others.logs().stallReason()).contains("disk hangs");
+                // A replica without other voters cannot hide it.
+                assertThat(others.logs().stopsWrites()).isTrue();
             } finally {
                 thawed.complete(null);
             }
@@ -118,7 +120,7 @@ class HungDiskTest {
             busy.put("k", "w");
             pass(1);
             assertThat(KeyspaceObstacles.inReplica(idle.replica())).isEmpty();
-            assertThat(others.diskStall()).isNull();
+            assertThat(others.logs().stallReason()).isNull();
         }
     }
 
@@ -139,7 +141,7 @@ class HungDiskTest {
                 pass(4);
                 neighbour.put("k", "v");
                 pass(20);
-                assertThat(others.diskStall()).isNull();
+                assertThat(others.logs().stallReason()).isNull();
                 assertThat(KeyspaceObstacles.inReplica(neighbour.replica())).isEmpty();
                 assertThat(KeyspaceObstacles.inReplica(busy.replica()))
                         .extracting(KeyspaceObstacles.FoundObstacle::metricLabel)

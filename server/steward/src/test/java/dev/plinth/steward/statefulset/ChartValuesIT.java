@@ -79,8 +79,8 @@ class ChartValuesIT {
         assertThat(helm("template", "readReplicaCount=1").succeeded().stdout())
                 .doesNotContain("prefer_warm");
         assertThat(helm("template", "readReplicaCount=1,waitForWarmUp=true").succeeded().stdout())
-                .containsOnlyOnce("path: /readyz?prefer_warm\n")
-                .containsOnlyOnce("path: /readyz\n");
+                .containsOnlyOnce("path: /readyz?disk_stall&prefer_warm\n")
+                .containsOnlyOnce("path: /readyz?disk_stall\n");
     }
 
     @Test

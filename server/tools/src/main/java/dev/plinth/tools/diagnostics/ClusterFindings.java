@@ -6,7 +6,9 @@ import dev.plinth.server.diagnostics.Diagnosis.Severity;
 import dev.plinth.server.diagnostics.MemberFindings;
 import dev.plinth.server.diagnostics.RuleEvaluation;
 import dev.plinth.server.observability.SafeText;
+import dev.plinth.server.replication.member.DiskStatus;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.cluster.Quorum;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -113,6 +115,27 @@ record ClusterFindings(Severity level, List<MergedFinding> findings) {
         List<Diagnosis> findings = new ArrayList<>(outsideFindings);
         findings.addAll(BackupFindings.of(members, examined));
         long voters = members.stream().filter(member -> !member.getIsLearner()).count();
+        long stalledVoters =
+                members.stream()
+                        .filter(member -> !member.getIsLearner())
+                        .map(member -> examined.get(MemberIds.text(member.getID())))
+                        .filter(each -> each != null && each.hasStalledDisk())
+                        .count();
+        // Each member knows only of its own disk.
+        if (stalledVoters > 1) {
+            findings.add(
+                    Diagnosis.of(
+                            Severity.ERROR,
+                            "disk",
+                            String.format(
+                                    Locale.ROOT,
+                                    "the disks of %d of %d voters stall; %s",
+                                    stalledVoters,
+                                    voters,
+                                    DiskStatus.describeSpareVoters(
+                                            voters - stalledVoters - Quorum.size((int) voters))),
+                            "Look for storage that they share."));
+        }
         if (voters > 0 && voters % 2 == 0) {
             findings.add(
                     Diagnosis.of(

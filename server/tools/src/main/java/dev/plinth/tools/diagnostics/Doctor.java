@@ -149,7 +149,10 @@ public final class Doctor {
         try {
             for (EndpointFindings result : resultsByAddress.values()) {
                 MemberFindings found = result.memberFindings();
-                if (found != null && !calls.containsKey(found.member())) {
+                // A hash would wait for a stalled disk.
+                if (found != null
+                        && !found.hasStalledDisk()
+                        && !calls.containsKey(found.member())) {
                     connect(result.endpoint(), found, calls);
                 }
             }

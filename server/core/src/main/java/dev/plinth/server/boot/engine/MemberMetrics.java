@@ -10,6 +10,7 @@ import dev.plinth.server.clients.call.Obstacle;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.consensus.EntryLog;
+import dev.plinth.server.replication.member.DiskStatus;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.apply.BackendQuota;
 import dev.plinth.server.state.cluster.MemberIds;
@@ -24,6 +25,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.DoubleSupplier;
+import java.util.function.LongSupplier;
 
 /**
  * Registers the metrics that are read from the member's parts when someone requests them. Each
@@ -235,6 +237,39 @@ public final class MemberMetrics {
 
     private static double oneIf(boolean value) {
         return value ? 1 : 0;
+    }
+
+    /**
+     * Adds the metrics of a disk that is behind the log. On the main store, the stall and the slow
+     * syncs include those of the keyspaces, which use the same disk.
+     */
+    public void registerDiskStalls(MemberState state, DoubleSupplier slowSyncShare) {
+        LocalMember member = state.member();
+        LongSupplier stalledNanos =
+                () ->
+                        state.otherStores().logs().stalled().stream()
+                                .mapToLong(DiskStatus::stalledNanos)
+                                .reduce(member.disk().stalledNanos(), Math::max);
+        metrics.gauge(
+                "plinth_wal_stall_seconds",
+                "How long entries have been waiting for the disk, in any store; 0 below an election timeout.",
+                () -> stalledNanos.getAsLong() / NANOS_PER_SECOND);
+        metrics.gauge(
+                "plinth_wal_unstored_bytes",
+                "Bytes of this store's committed entries that a stalled disk lacks.",
+                () -> member.disk().unstoredBytes());
+        metrics.gauge(
+                "plinth_wal_unstored_limit_bytes",
+                "How far this store may run ahead of its disk; 0 with --hide-slow-disk=false.",
+                () -> member.disk().unstoredBytesMax());
+        metrics.gauge(
+                "plinth_wal_slow_sync_ratio",
+                "Share of the last minute that went into log syncs of 100 ms or more, in any store.",
+                slowSyncShare);
+        metrics.gauge(
+                "plinth_server_spare_voters",
+                "How many more voters can fail at most. It counts the connected ones, and this member unless its disk stalls.",
+                () -> member.spareVoters(/* hasStalledDisk= */ stalledNanos.getAsLong() > 0));
     }
 
     /** Adds a gauge for each reason for which the store may refuse valid calls. */

@@ -190,6 +190,10 @@ final class MaintenanceService {
             // must not see.
             response.addErrors("etcdserver: plinth: a damaged page stops this member's writes");
         }
+        if (member.disk().isBlocked()) {
+            response.addErrors(
+                    "etcdserver: plinth: this member's disk stalls, so it sends calls away");
+        }
         for (AlarmMember alarm : alarms.active()) {
             response.addErrors(formatAlarm(alarm));
         }

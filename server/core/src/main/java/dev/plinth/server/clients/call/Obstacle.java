@@ -23,6 +23,7 @@ public enum Obstacle {
     DAMAGE,
     ALARM_NOSPACE,
     ALARM_CORRUPT,
+    DISK_STALL,
     QUOTA(
             "the database has reached its quota, so puts are refused",
             "Delete keys, compact and defragment, or raise the quota."),
@@ -102,6 +103,8 @@ public enum Obstacle {
             case QUOTA -> false;
             // These are no shortages. Health checks and the status report them in etcd's words.
             case NO_VERSION, NO_LEADER, LEARNER, DAMAGE, ALARM_NOSPACE, ALARM_CORRUPT -> false;
+            // Health checks ask the DiskWatchdog, and the status has an error of its own.
+            case DISK_STALL -> false;
         };
     }
 
@@ -114,6 +117,7 @@ public enum Obstacle {
             case NO_LEADER -> !member.expectsLeader();
             case LEARNER -> CallGuard.refusesAsLearner(member, state.servesAsLearner());
             case DAMAGE -> member.damage() != null;
+            case DISK_STALL -> member.disk().isBlocked();
             case ALARM_NOSPACE -> state.alarms().isActive(AlarmType.NOSPACE);
             case ALARM_CORRUPT -> state.alarms().isActive(AlarmType.CORRUPT);
             // The next put raises the alarm NOSPACE. From then on, only the alarm is reported.

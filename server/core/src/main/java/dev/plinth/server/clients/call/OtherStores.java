@@ -2,9 +2,9 @@ package dev.plinth.server.clients.call;
 
 import com.google.protobuf.UnknownFieldSet;
 import dev.plinth.api.etcdserverpb.StatusResponse;
+import dev.plinth.server.replication.member.DiskStatus;
 import java.util.List;
 import java.util.function.IntSupplier;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,9 +19,27 @@ public final class OtherStores {
      */
     private static final int COUNT_FIELD = 1000;
 
+    /** What the logs of the keyspaces show about the member's disk. No method blocks. */
+    public interface Logs {
+        /** Returns a message if the disk hangs; otherwise null. */
+        @Nullable String stallReason();
+
+        /**
+         * Whether the disk hangs, and a store that has noticed it cannot hide that from clients.
+         */
+        default boolean stopsWrites() {
+            return stallReason() != null;
+        }
+
+        /** The status of each keyspace whose entries are overdue at the disk. */
+        default List<DiskStatus> stalled() {
+            return List.of();
+        }
+    }
+
     private volatile IntSupplier count = () -> 0;
     private volatile IntSupplier refusingCount = () -> 0;
-    private volatile Supplier<@Nullable String> diskStall = () -> null;
+    private volatile Logs logs = () -> null;
 
     /** The suppliers must not block. */
     public void setCountSuppliers(IntSupplier all, IntSupplier refusing) {
@@ -39,17 +57,12 @@ public final class OtherStores {
         return refusingCount.getAsInt();
     }
 
-    /** The supplier must not block. */
-    public void setDiskStallSupplier(Supplier<@Nullable String> stallMessage) {
-        diskStall = stallMessage;
+    public void setLogs(Logs newLogs) {
+        logs = newLogs;
     }
 
-    /**
-     * Returns a message if the writes of keyspaces show that the member's disk hangs; otherwise
-     * null.
-     */
-    public @Nullable String diskStall() {
-        return diskStall.get();
+    public Logs logs() {
+        return logs;
     }
 
     /** Writes the number of keyspaces into a status, unless it is 0. */

@@ -38,7 +38,6 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,9 +51,12 @@ public final class StatusEndpoints {
     private static final List<String> LIVE_CHECKS = List.of("serializable_read");
 
     /**
-     * Plinth's own check that the disk has not stalled. It only runs if its path, {@code
+     * Plinth's own check that the disk has not stalled. It runs if its path, {@code
      * /livez/disk_stall}, is requested. An orchestrator restarts members that fail {@code /livez}.
      * If the disk hangs, a restart would not help, and the cluster would lose a voter.
+     *
+     * <p>It also runs for {@code /readyz?disk_stall}, which older releases ignore. That is for an
+     * orchestrator that stops a member if the others are ready: they must be able to store entries.
      */
     private static final String DISK_STALL = "disk_stall";
 
@@ -101,9 +103,9 @@ public final class StatusEndpoints {
                     RevisionFilter.NONE);
 
     /**
-     * The error that the check of a linearizable read reports while the disk has stalled. In etcd,
-     * these reads time out like writes. In Plinth they would succeed, but clients should still use
-     * another member.
+     * The error that the check of a linearizable read reports while a stalled disk stops writes. In
+     * etcd, these reads time out like writes. In Plinth they may succeed, but clients should still
+     * use another member.
      */
     private static final String DISK_STALL_ERROR =
             ErrorMapping.text(RefusedException.of(EtcdError.TIMEOUT));
@@ -123,7 +125,7 @@ public final class StatusEndpoints {
         this.member = state.member();
         this.metrics = metrics;
         // The writes of this member's keyspaces can reveal a stalled disk too.
-        this.watchdog = watchdog.or(state.otherStores()::diskStall);
+        this.watchdog = watchdog.or(state.otherStores()::logs);
         this.healthMetrics = new HealthMetrics(metrics);
     }
 
@@ -282,7 +284,7 @@ public final class StatusEndpoints {
             result.accept(localReadError());
             return;
         }
-        if (watchdog.stallReason() != null) {
+        if (watchdog.stopsWritesOf(member.disk())) {
             result.accept(DISK_STALL_ERROR);
             return;
         }
@@ -350,10 +352,13 @@ public final class StatusEndpoints {
             all = LIVE_CHECKS;
             rest = path.substring(LIVEZ.length());
         } else if (path.startsWith(READYZ)) {
-            all =
-                    parameters.containsKey(PREFER_WARM) || clientsAwaitWarmUp.getAsBoolean()
-                            ? Stream.concat(READY_CHECKS.stream(), Stream.of(PREFER_WARM)).toList()
-                            : READY_CHECKS;
+            all = new ArrayList<>(READY_CHECKS);
+            if (parameters.containsKey(PREFER_WARM) || clientsAwaitWarmUp.getAsBoolean()) {
+                all.add(PREFER_WARM);
+            }
+            if (parameters.containsKey(DISK_STALL)) {
+                all.add(DISK_STALL);
+            }
             rest = path.substring(READYZ.length());
         } else {
             return null;

@@ -36,6 +36,7 @@ import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.cluster.MemberVersion;
 import dev.plinth.server.state.cluster.Membership;
 import dev.plinth.server.state.snapshot.SnapshotInstaller;
+import dev.plinth.server.timeline.SlowSyncs;
 import dev.plinth.server.timeline.Timeline;
 import dev.plinth.walio.io.Clock;
 import java.util.List;
@@ -161,6 +162,8 @@ public final class Consensus implements AutoCloseable {
     /** Records when the loops did what, so that slow calls can be explained. */
     private final Timeline timeline = new Timeline();
 
+    private final SlowSyncs slowSyncs = new SlowSyncs();
+
     private final WaitRegistry waiters = new WaitRegistry();
     private final ResponseBatcher responses = new ResponseBatcher(waiters);
     private final ReadIndexer reads;
@@ -238,7 +241,11 @@ public final class Consensus implements AutoCloseable {
                         recovered.state(),
                         clock,
                         timeline.written(),
-                        hooks::synced,
+                        (nanos, isSlow) -> {
+                            long now = clock.monotonicNanos();
+                            slowSyncs.record(now - nanos, now);
+                            hooks.synced(nanos, isSlow);
+                        },
                         snapshotSequencer);
         reads =
                 new ReadIndexer(
@@ -473,6 +480,10 @@ public final class Consensus implements AutoCloseable {
     /** How many writes of other members this one has dropped. Any thread. */
     public long droppedForwardedWrites() {
         return forwarded.droppedEntries();
+    }
+
+    public SlowSyncs slowSyncs() {
+        return slowSyncs;
     }
 
     /** Size of the log entries in memory. Any thread. */

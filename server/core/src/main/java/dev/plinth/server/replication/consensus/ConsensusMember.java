@@ -16,6 +16,7 @@ import dev.plinth.server.replication.proposals.WaitRegistry;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberVersion;
 import dev.plinth.server.state.cluster.Membership;
+import dev.plinth.server.state.cluster.Quorum;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.io.Clock;
 import java.util.List;
@@ -243,6 +244,19 @@ public final class ConsensusMember implements LocalMember {
     @Override
     public DiskStatus disk() {
         return raft.diskStatus();
+    }
+
+    @Override
+    public int spareVoters(boolean hasStalledDisk) {
+        List<Long> voters = membership.view().confState().voters();
+        long working =
+                voters.stream()
+                        .filter(id ->
+                                id == memberId()
+                                        ? !hasStalledDisk
+                                        : peers.connectedSinceNanos(id).isPresent())
+                        .count();
+        return (int) working - Quorum.size(voters.size());
     }
 
     @Override

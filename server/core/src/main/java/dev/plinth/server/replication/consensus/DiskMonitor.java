@@ -122,6 +122,7 @@ final class DiskMonitor {
                             stalledTicks * tickNanos,
                             bytes,
                             bytesMax,
+                            /* isHidden= */ isStalled() && !isBlocked && hasAppliedOverdueEntries(),
                             isBlocked,
                             /* isStuck= */ isBlocked && hasOverdueCommit());
         }
@@ -145,6 +146,10 @@ final class DiskMonitor {
 
     private boolean isStalled() {
         return isUnstored(overdueIndex);
+    }
+
+    private boolean hasAppliedOverdueEntries() {
+        return node.appliedIndex() >= Math.min(overdueIndex, node.lastIndex());
     }
 
     private boolean hasOverdueCommit() {

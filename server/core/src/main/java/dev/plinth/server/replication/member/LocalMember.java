@@ -46,6 +46,16 @@ public interface LocalMember {
     }
 
     /**
+     * How many more voters can fail before the cluster loses its quorum; negative if it has none.
+     * This is an upper limit: another voter counts if it is connected, whatever its disk does.
+     *
+     * @param hasStalledDisk whether to leave this member out
+     */
+    default int spareVoters(boolean hasStalledDisk) {
+        return 0;
+    }
+
+    /**
      * Sets what runs at each tick while this member {@linkplain DiskStatus#isStuck is stuck}. It
      * runs on the raft loop, and must not block.
      */

@@ -6,8 +6,10 @@ import dev.plinth.server.observability.Gauge;
 import dev.plinth.server.observability.Labeled;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
+import dev.plinth.walio.check.BlockDevice;
 import dev.plinth.walio.check.Finding;
 import dev.plinth.walio.check.Level;
+import dev.plinth.walio.check.Mount;
 import dev.plinth.walio.check.StorageInspector;
 import dev.plinth.walio.check.StorageReport;
 import dev.plinth.walio.check.SystemView;
@@ -15,6 +17,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Optional;
 
 /**
  * Checks the file systems and devices that hold the member's directories, and reports the findings
@@ -48,6 +51,17 @@ public final class StorageCheck {
             result.check("wal", walDir, isStrict);
         }
         return result;
+    }
+
+    /** Names the device with the write-ahead log, or else the source of its mount. */
+    public String logDevice() {
+        return Optional.ofNullable(reports.getOrDefault("wal", reports.get("data")))
+                .map(StorageReport::facts)
+                .flatMap(facts ->
+                        facts.device()
+                                .map(BlockDevice::name)
+                                .or(() -> facts.mount().map(Mount::source)))
+                .orElse("unknown");
     }
 
     /** Adds the findings to a member's metrics. */

@@ -6,6 +6,7 @@ import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.StatusRequest;
 import dev.plinth.api.etcdserverpb.StatusResponse;
 import dev.plinth.server.clients.call.WarmUpStatus;
+import dev.plinth.server.replication.member.DiskStatus;
 import dev.plinth.server.testing.FakeMember;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -101,7 +102,7 @@ final class ClientPortHttpTest extends OpenClientPort {
 
     @Test
     void idleMainStoreReportsADiskThatHangsForItsKeyspaces() throws Exception {
-        around.context.state().otherStores().setDiskStallSupplier(() -> "the disk hangs");
+        around.context.state().otherStores().setLogs(() -> "the disk hangs");
         assertThat(send("GET", "/livez/disk_stall", "").body()).contains("the disk hangs");
         assertThat(send("GET", "/readyz", "").statusCode()).isEqualTo(503);
         assertThat(send("GET", "/livez", "").statusCode()).isEqualTo(200);
@@ -123,6 +124,28 @@ final class ClientPortHttpTest extends OpenClientPort {
         // Clients should use another member, as with etcd.
         assertThat(send("GET", "/readyz/linearizable_read", "").body())
                 .isEqualTo("[-]linearizable_read failed: etcdserver: request timed out\n\n");
+    }
+
+    @Test
+    void memberWithAStalledDiskIsReadyUntilItSendsCallsAway() throws Exception {
+        diskComplaint = "the log's sync on /wal has been running for 8s";
+        member.disk = new DiskStatus(8, 1, 2, /* isHidden= */ true, false, false);
+        for (String path : List.of("/readyz", "/health", "/livez")) {
+            assertThat(send("GET", path, "").statusCode()).as(path).isEqualTo(200);
+        }
+        assertThat(status().getErrorsList()).isEmpty();
+        assertThat(send("GET", "/readyz?disk_stall", "").body()).contains("[-]disk_stall failed");
+
+        // A member can reach its bound before a sync has run for the request timeout.
+        diskComplaint = null;
+        member.disk = new DiskStatus(2, 2, 2, false, /* isBlocked= */ true, false);
+        for (String path : List.of("/readyz", "/health")) {
+            assertThat(send("GET", path, "").statusCode()).as(path).isEqualTo(503);
+        }
+        for (String path : List.of("/livez", "/health?exclude=NOSPACE&serializable=true")) {
+            assertThat(send("GET", path, "").statusCode()).as(path).isEqualTo(200);
+        }
+        assertThat(status().getErrorsList()).singleElement().asString().contains("disk stalls");
     }
 
     @Test

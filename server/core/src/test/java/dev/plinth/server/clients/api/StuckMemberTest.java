@@ -41,7 +41,13 @@ final class StuckMemberTest {
             assertThat(open.hasEnded()).isFalse();
 
             around.member.disk =
-                    new DiskStatus(1, 1, 1, /* isBlocked= */ true, /* isStuck= */ true);
+                    new DiskStatus(
+                            1,
+                            1,
+                            1,
+                            /* isHidden= */ false,
+                            /* isBlocked= */ true,
+                            /* isStuck= */ true);
             around.member.whileStuck.run();
             around.timer.submit(() -> {}).get();
 

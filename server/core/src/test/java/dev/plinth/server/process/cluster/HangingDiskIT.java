@@ -1,18 +1,31 @@
 package dev.plinth.server.process.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.HashRequest;
+import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
+import dev.plinth.api.etcdserverpb.MoveLeaderRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.WatchCreateRequest;
+import dev.plinth.api.etcdserverpb.WatchGrpc;
+import dev.plinth.api.etcdserverpb.WatchRequest;
+import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.server.harness.ClusterNode;
 import dev.plinth.server.harness.Http;
 import dev.plinth.server.harness.LoopDisk;
 import dev.plinth.server.harness.SteadyWriter;
+import io.grpc.CallOptions;
 import io.grpc.StatusRuntimeException;
+import io.grpc.stub.BlockingClientCall;
+import io.grpc.stub.ClientCalls;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -36,9 +49,110 @@ class HangingDiskIT {
         disks.forEach(LoopDisk::close);
     }
 
+    /** Only the log hangs, so the database could get ahead of it. */
     @Test
     @Tag("gate")
-    void leaderWithHangingDiskTransfersLeadership() {
+    void memberServesAndReportsAHangingDiskAndLeavesFilesThatStart() throws Exception {
+        LoopDisk disk = LoopDisk.mount(dir, "disk");
+        disks.add(disk);
+        for (int i = 1; i <= 3; i++) {
+            members.add(ClusterNode.plinth("m" + i, dir));
+        }
+        ClusterNode sick = members.getFirst();
+        Path wal = disk.folder().resolve("wal");
+        for (ClusterNode node : members) {
+            List<String> flags = new ArrayList<>(List.of("--compat-version=3.5"));
+            if (node == sick) {
+                flags.add("--wal-dir=" + wal);
+            }
+            node.start(ClusterNode.cluster(members), "new", flags);
+        }
+        members.forEach(node -> node.process().awaitReady());
+        if (ClusterNode.awaitLeader(members) == sick) {
+            // A leader would serve for only 15 s, which a slow machine could use up.
+            var _ =
+                    MaintenanceGrpc.newBlockingStub(sick.channel())
+                            .moveLeader(
+                                    MoveLeaderRequest.newBuilder()
+                                            .setTargetID(members.getLast().id())
+                                            .build());
+        }
+
+        for (boolean restartsAsEtcd : List.of(false, true)) {
+            ByteString key = ByteString.copyFromUtf8("before etcd: " + restartsAsEtcd);
+            sick.putPatiently(key, key);
+            // A member needs its disk until that has an entry of the current term.
+            var _ = Http.post(sick.endpoint(), "/v3/maintenance/hash", "{}");
+            disk.freeze();
+            assertServes(sick, key);
+            // The hash asks for a flush of the database, which has to wait for the log.
+            assertThatThrownBy(() ->
+                            MaintenanceGrpc.newBlockingStub(sick.channel())
+                                    .withDeadlineAfter(1, TimeUnit.SECONDS)
+                                    .hash(HashRequest.getDefaultInstance()))
+                    .hasMessageContaining("DEADLINE_EXCEEDED");
+            assertReportsStall(sick, wal);
+            long revision = sick.revision();
+
+            // The process ends only when its write returns, and begins no further one.
+            sick.process().handle().destroyForcibly();
+            disk.thaw();
+            var _ = sick.process().awaitExit();
+            (restartsAsEtcd ? sick.startAgainAsEtcd() : sick.startAgain()).process().awaitReady();
+            assertThat(sick.revision()).isEqualTo(revision);
+            assertThat(sick.hash(revision)).isEqualTo(members.getLast().hash(revision));
+        }
+    }
+
+    private static void assertServes(ClusterNode node, ByteString key) throws Exception {
+        BlockingClientCall<WatchRequest, WatchResponse> watch =
+                ClientCalls.blockingBidiStreamingCall(
+                        node.channel(), WatchGrpc.getWatchMethod(), CallOptions.DEFAULT);
+        watch.write(
+                WatchRequest.newBuilder()
+                        .setCreateRequest(WatchCreateRequest.newBuilder().setKey(key))
+                        .build());
+        assertThat(watch.read().getCreated()).isTrue();
+        for (int i = 0; i < 20; i++) {
+            ByteString value = ByteString.copyFromUtf8("value " + i);
+            var _ = node.keys().put(PutRequest.newBuilder().setKey(key).setValue(value).build());
+            assertThat(
+                            node.keys()
+                                    .range(RangeRequest.newBuilder().setKey(key).build())
+                                    .getKvs(0)
+                                    .getValue())
+                    .isEqualTo(value);
+            assertThat(watch.read().getEvents(0).getKv().getValue()).isEqualTo(value);
+        }
+        watch.cancel("done", null);
+    }
+
+    private static void assertReportsStall(ClusterNode node, Path wal) {
+        node.process().awaitLine("the disk stalls");
+        assertThat(node.process().log())
+                .anySatisfy(line ->
+                        assertThat(line)
+                                .contains(
+                                        "the disk stalls",
+                                        wal.toString(),
+                                        "\"loop",
+                                        "no spare member"));
+        assertThat(Http.get(node.endpoint(), "/metrics").lines())
+                .contains(
+                        "plinth_server_spare_voters 0",
+                        "plinth_server_refusing{reason=\"disk-stall\"} 0")
+                .anyMatch(line -> line.matches("plinth_wal_stall_seconds [1-9].*"));
+        assertThat(Http.post(node.endpoint(), "/v3/plinth/doctor", "{}"))
+                .contains("writing the log in " + wal + " on loop", "no spare member");
+        assertThat(Http.get(node.endpoint(), "/livez")).isEqualTo("ok\n");
+        assertThat(Http.get(node.endpoint(), "/readyz")).isEqualTo("ok\n");
+        assertThat(Http.get(node.endpoint(), "/health")).contains("\"true\"");
+        assertThat(node.status().getErrorsList()).isEmpty();
+    }
+
+    /** The leader leads on for 15 s. The gate has this case in {@code StalledDiskHandoverTest}. */
+    @Test
+    void leaderWithHangingDiskTransfersLeadershipAndThenSendsCallsAway() {
         for (int i = 1; i <= 3; i++) {
             LoopDisk disk = LoopDisk.mount(dir, "disk" + i);
             disks.add(disk);
@@ -57,7 +171,14 @@ class HangingDiskIT {
             var _ = ClusterNode.awaitLeader(others);
             ByteString key = ByteString.copyFromUtf8("while the disk hangs");
             others.getFirst().putPatiently(key, key);
+            leader.process().awaitLine("this member sends calls away");
+            assertThat(Http.get(leader.endpoint(), "/readyz")).contains("[-]linearizable_read");
+            assertThat(Http.get(leader.endpoint(), "/livez")).isEqualTo("ok\n");
+            assertThat(leader.status().getErrorsList())
+                    .anyMatch(error -> error.contains("disk stalls"));
+
             hanging.thaw();
+            leader.process().awaitLine("the disk has caught up");
             // The old leader has caught up, including the writes that it had accepted before the
             // transfer.
             leader.revision();

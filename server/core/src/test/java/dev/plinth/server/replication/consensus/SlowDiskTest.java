@@ -84,6 +84,7 @@ final class SlowDiskTest {
         assertThat(sick.consensus.member().storedIndex()).isEqualTo(stored);
         assertThat(diskOf(sick).stalledNanos()).isGreaterThanOrEqualTo(10 * SECOND);
         assertThat(diskOf(sick).unstoredBytes()).isGreaterThan(1500L * VALUE_BYTES);
+        assertThat(diskOf(sick).isHidden()).isTrue();
 
         sick.isLogStalled = false;
         cluster.pass(2 * TICK_NANOS);
@@ -104,6 +105,16 @@ final class SlowDiskTest {
         sick.isLogStalled = false;
         cluster.settle();
         assertThat(sick.durableEntries()).isEqualTo(other(1).durableEntries());
+    }
+
+    @Test
+    void stallIsNotHiddenIfTheOthersCannotCommit() {
+        OneMember sick = stallDiskOf(/* isLeader= */ false, 3);
+        other(1).isLogStalled = true;
+        sick.propose();
+        cluster.pass(2 * SECOND);
+        assertThat(diskOf(sick).isStalled()).isTrue();
+        assertThat(diskOf(sick).isHidden()).isFalse();
     }
 
     @Test

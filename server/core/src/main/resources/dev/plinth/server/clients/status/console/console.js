@@ -8,6 +8,7 @@ import './keys.js';
 import './leases.js';
 
 const REFRESH_MILLIS = 2000;
+const STUTTER_SHARE = 0.1;
 
 function chart(title, buckets) {
   const count = observations(buckets);
@@ -76,6 +77,8 @@ function showSpace(status, metrics) {
     ['Quota', quota > 0 ? `${bytes(quota)}, ${(100 * size / quota).toFixed(1)} % taken` : 'none'],
     ['Keys', grouped(total(metrics, 'etcd_debugging_mvcc_keys_total'))],
     ['Not yet in the file', bytes(total(metrics, 'plinth_disk_backend_buffered_bytes'))],
+    ...(total(metrics, 'plinth_wal_stall_seconds') > 0 ? [['Not yet in the log',
+      `${bytes(total(metrics, 'plinth_wal_unstored_bytes'))} of at most ${bytes(total(metrics, 'plinth_wal_unstored_limit_bytes'))}, stalled for ${duration(total(metrics, 'plinth_wal_stall_seconds'))}`]] : []),
     ['Segments of the log', grouped(total(metrics, 'plinth_wal_segments'))],
     ['Memory of the index', bytes(total(metrics, 'plinth_mvcc_index_memory_bytes'))],
     ['Reads under way', grouped(total(metrics, 'etcd_mvcc_db_open_read_transactions'))],
@@ -88,14 +91,27 @@ const REMEDIES = {
   'no leader': 'No member is elected, so nothing can be written or read for certain. Start members until more than half of them run, and see that they reach each other.',
 };
 
+/** What is wrong with the disk of the log, also if clients do not notice it. */
+function diskTrouble(metrics) {
+  const { directory, device } = series(metrics, 'plinth_wal_location')[0]?.labels || {};
+  const where = directory ? ` in ${nameText(directory)} on ${nameText(device)}` : '';
+  const stalled = total(metrics, 'plinth_wal_stall_seconds') > 0, spare = total(metrics, 'plinth_server_spare_voters');
+  if (stalled) {
+    const margin = spare > 0 ? `At most ${spare} more ${spare === 1 ? 'voter' : 'voters'} can fail` : 'The cluster has no spare member';
+    return [`The disk of the log${where} stalls. ${margin} meanwhile. Look at the kernel’s log, and stop no other member.`];
+  }
+  return total(metrics, 'plinth_wal_slow_sync_ratio') >= STUTTER_SHARE
+    ? [`The disk of the log${where} was slow for much of the last minute. Look for a throttled volume, or another program that writes to it.`] : [];
+}
+
 // The status tells alarms as "memberID:123 alarm:NOSPACE ", and other complaints in words.
-function showAlarms(errors) {
-  byId('alarms-section').hidden = errors.length === 0;
+function showAlarms(errors, diskTexts) {
+  byId('alarms-section').hidden = errors.length + diskTexts.length === 0;
   const texts = errors.map((error) => {
     const alarm = /memberID:(\d+) alarm:(\w+)/.exec(error);
     if (alarm) return `${alarm[2]} on member ${hexId(alarm[1])}. ${REMEDIES[alarm[2]] || ''}`;
     return `${error}. ${error.endsWith('no leader') ? REMEDIES['no leader'] : ''}`;
-  });
+  }).concat(diskTexts);
   // An alert is read aloud when it changes.
   if ([...byId('alarms').children].map((one) => one.textContent).join() === texts.join()) return;
   byId('alarms').replaceChildren(...texts.map((text) => element('li', text)));
@@ -188,10 +204,14 @@ async function refresh() {
     showMember(status, metrics, checks);
     showSpace(status, metrics);
     showLatency(metrics);
-    showAlarms(status.errors || []);
+    const diskTexts = diskTrouble(metrics);
+    showAlarms(status.errors || [], diskTexts);
     showActivity(metrics);
     const failed = checks.filter((line) => line.startsWith('[-]')).length;
-    if (failed) verdict(`Not healthy: ${failed} of ${checks.length} checks fail`, false);
+    // The check of the disk fails even while the member serves.
+    const serves = !(ready + live).includes('[-]') && !(status.errors || []).length;
+    if (serves && diskTexts.length) verdict('Serves, but its disk is slow', false);
+    else if (failed) verdict(`Not healthy: ${failed} of ${checks.length} checks fail`, false);
     else if ((status.errors || []).length) verdict('Healthy, but there is an alarm', false);
     else verdict('Healthy', true);
     byId('login').hidden = true;
