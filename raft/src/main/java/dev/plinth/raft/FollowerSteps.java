@@ -39,10 +39,15 @@ final class FollowerSteps {
                         "%x [term %d] received MsgTimeoutNow from %x and starts an election to get"
                                 + " leadership.",
                         raft.id, raft.term, message.from());
-                // No pre-vote: the leader asked this member to take over, not to find out whether
-                // it could.
-                raft.elections.campaignIfEligible(CampaignKind.TRANSFER);
+                if (message.context().equals(SuccessorPoll.CONTEXT)) {
+                    raft.successorPoll.begin();
+                } else {
+                    // No pre-vote: the leader asked this member to take over, not to find out
+                    // whether it could.
+                    raft.elections.campaignIfEligible(CampaignKind.TRANSFER);
+                }
             }
+            case PRE_VOTE_RESP -> raft.successorPoll.recordResponse(message.from());
             case READ_INDEX -> {
                 // If the follower cannot confirm the read in one round trip itself, ask the leader.
                 if (!raft.followerShortcuts.reads().tryBegin(message)) {

@@ -464,7 +464,7 @@ final class LeaderSteps {
         if (from == raft.leadTransferee && progress.match() == raft.log.lastIndex()) {
             raft.logger.info(
                     "%x sent MsgTimeoutNow to %x after received MsgAppResp", raft.id, from);
-            raft.send(Message.of(MessageType.TIMEOUT_NOW).to(from));
+            sendTimeoutNow(from);
         }
     }
 
@@ -578,13 +578,21 @@ final class LeaderSteps {
         raft.electionElapsed = 0;
         raft.leadTransferee = transferee;
         if (progress.match() == raft.log.lastIndex()) {
-            raft.send(Message.of(MessageType.TIMEOUT_NOW).to(transferee));
+            sendTimeoutNow(transferee);
             raft.logger.info(
                     "%x sends MsgTimeoutNow to %x immediately as %x already has up-to-date log",
                     raft.id, transferee, transferee);
         } else {
             maybeSendAppend(transferee, progress, /* sendIfEmpty= */ true);
         }
+    }
+
+    private void sendTimeoutNow(long successor) {
+        boolean mayNotVote = raft.output != null && raft.output.hidesSlowDisk();
+        raft.send(
+                Message.of(MessageType.TIMEOUT_NOW)
+                        .to(successor)
+                        .context(mayNotVote ? SuccessorPoll.CONTEXT : Bytes.EMPTY));
     }
 
     // ---------------------------------------------------------------- reads

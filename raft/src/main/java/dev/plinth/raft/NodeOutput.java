@@ -63,10 +63,15 @@ public final class NodeOutput {
      * Says whether this member's disk has been slow lately. While it is, a follower that
      * {@linkplain #canApplyUnstored can apply unstored entries} reports its applied index in its
      * responses to heartbeats, as their commit index. The leader then sends it each new commit
-     * index, and no longer counts the applied entries as in flight. etcd ignores that field.
+     * index, and no longer counts the applied entries as in flight. etcd ignores that field. If
+     * this member leads and hands over, its successor campaigns only once a majority can vote.
      */
     public void setDiskSlow(boolean isSlow) {
         isDiskSlow = isSlow;
+    }
+
+    boolean hidesSlowDisk() {
+        return appliesUnstored && isDiskSlow;
     }
 
     /**

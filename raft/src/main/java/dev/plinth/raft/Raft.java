@@ -39,6 +39,7 @@ final class Raft {
     final FollowerShortcuts followerShortcuts = new FollowerShortcuts(this);
 
     final Elections elections = new Elections(this);
+    final SuccessorPoll successorPoll = new SuccessorPoll(this);
     final Reconfiguration reconfiguration = new Reconfiguration(this);
 
     private final FollowerSteps followerSteps = new FollowerSteps(this);
@@ -360,6 +361,7 @@ final class Raft {
             tickLeader();
         } else {
             followerShortcuts.reads().tick();
+            successorPoll.tick();
             electionElapsed++;
             if (isPromotable() && electionElapsed >= randomizedElectionTicks) {
                 electionElapsed = 0;
