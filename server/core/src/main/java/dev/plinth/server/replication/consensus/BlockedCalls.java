@@ -16,20 +16,27 @@ import dev.plinth.server.state.result.RefusedException;
  * timeout. Otherwise no member could serve it, and it waits here. An idle cluster commits nothing
  * either, so this class finds out with a probe.
  *
- * <p>Calls wait for the next tick. etcd's Go client makes 100 attempts, so a client with only this
+ * <p>Calls wait for the next tick, or for a few if ticks are short. So a Go client with only this
  * endpoint waits at least as long as the request timeout would let it. Only for the raft loop.
  */
 final class BlockedCalls {
+    /** etcd's Go client makes 100 attempts. The first one may arrive just before a tick. */
+    private static final int WAITING_ATTEMPTS = 99;
+
     private final RawNode node;
     private final DiskMonitor disk;
     private final ProposalQueue proposals;
     private final AppliedIndex applied;
     private final RequestIds ids;
     private final int electionTicks;
+    private final long ticksPerAttempt;
     private volatile Runnable whileStuck = () -> {};
+    private long ticks;
     private long lastCommit;
     private int ticksSinceCommit;
     private int ticksSinceProbe;
+    private int ticksSinceBlocked;
+    private volatile boolean wasBlockedLately;
 
     BlockedCalls(
             RawNode node,
@@ -37,13 +44,20 @@ final class BlockedCalls {
             ProposalQueue proposals,
             AppliedIndex applied,
             RequestIds ids,
-            int electionTicks) {
+            int electionTicks,
+            long requestTimeoutTicks) {
         this.node = node;
         this.disk = disk;
         this.proposals = proposals;
         this.applied = applied;
         this.ids = ids;
         this.electionTicks = electionTicks;
+        this.ticksPerAttempt = ticksPerAttempt(requestTimeoutTicks);
+        this.ticksSinceBlocked = electionTicks;
+    }
+
+    static long ticksPerAttempt(long requestTimeoutTicks) {
+        return Math.max(1, Math.ceilDiv(requestTimeoutTicks, WAITING_ATTEMPTS));
     }
 
     /** Any thread. */
@@ -51,12 +65,20 @@ final class BlockedCalls {
         whileStuck = action;
     }
 
+    /** Whether the member was blocked within the last election timeout. Any thread. */
+    boolean wasBlockedLately() {
+        return wasBlockedLately;
+    }
+
     /** Call this after the tick of the {@link DiskMonitor}. */
     void tick() {
+        ticks++;
         boolean hasCommitted = disk.knownCommit() > lastCommit;
         lastCommit = disk.knownCommit();
         ticksSinceCommit = hasCommitted ? 0 : Math.min(electionTicks, ticksSinceCommit + 1);
         ticksSinceProbe = Math.min(electionTicks, ticksSinceProbe + 1);
+        ticksSinceBlocked = disk.isBlocked() ? 0 : Math.min(electionTicks, ticksSinceBlocked + 1);
+        wasBlockedLately = ticksSinceBlocked < electionTicks;
         // A leader that hands over may still fail to, and then serves the calls itself.
         if (!disk.isBlocked() || node.isTransferringLeadership()) {
             return;
@@ -65,9 +87,11 @@ final class BlockedCalls {
             whileStuck.run();
         }
         if (ticksSinceCommit < electionTicks) {
-            RefusedException reason = RefusedException.of(EtcdError.SENT_AWAY);
-            proposals.failAll(reason);
-            applied.failAll(reason);
+            if (ticks % ticksPerAttempt == 0) {
+                RefusedException reason = RefusedException.of(EtcdError.SENT_AWAY);
+                proposals.failAll(reason);
+                applied.failAll(reason);
+            }
         } else if (ticksSinceProbe == electionTicks
                 && (proposals.size() > 0 || applied.hasWaiters())
                 && node.takesProposals()) {

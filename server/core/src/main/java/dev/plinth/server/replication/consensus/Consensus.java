@@ -342,7 +342,10 @@ public final class Consensus implements AutoCloseable {
                                         proposals,
                                         applied,
                                         ids,
-                                        settings.electionTicks())),
+                                        settings.electionTicks(),
+                                        Math.ceilDiv(
+                                                settings.requestTimeoutNanos(),
+                                                settings.tickNanos()))),
                         new RaftOutput(
                                 node.output(),
                                 inbox,

@@ -369,8 +369,11 @@ public final class ConsensusMember implements LocalMember {
         long now = timeouts.clock().monotonicNanos();
         proposalWaiters.register(proposal, now, now + timeouts.requestNanos());
         if (!raft.offer(proposal)) {
-            proposalWaiters.fail(
-                    proposal.requestId(), RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
+            // The writes that were sent away come back and fill the queue. Clients repeat none that
+            // is refused as one of too many.
+            EtcdError error =
+                    raft.isSendingAway() ? EtcdError.SENT_AWAY : EtcdError.TOO_MANY_REQUESTS;
+            proposalWaiters.fail(proposal.requestId(), RefusedException.of(error));
         } else if (isStopped) {
             // stop() may have failed all waiters just before this one was registered.
             proposalWaiters.fail(proposal.requestId(), RefusedException.of(EtcdError.STOPPED));

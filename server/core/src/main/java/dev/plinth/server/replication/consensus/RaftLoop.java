@@ -209,6 +209,11 @@ public final class RaftLoop implements Agent {
         return disk.status();
     }
 
+    /** Whether this member sends calls away, or has only just stopped doing so. Any thread. */
+    boolean isSendingAway() {
+        return blockedCalls.wasBlockedLately();
+    }
+
     /** Sets what runs at each tick while this member is stuck. Any thread. */
     void whileStuck(Runnable action) {
         blockedCalls.whileStuck(action);

@@ -169,6 +169,30 @@ final class SlowDiskTest {
         assertThat(late.refusedWith()).isEqualTo(EtcdError.SENT_AWAY);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void leaderStaysUntilAMajorityCanElectItsSuccessor(boolean isVoterPaused) {
+        stallDiskOf(/* isLeader= */ true, 3);
+        cluster.pass(13 * SECOND);
+        int voter = (sickPlace + 1) % 3;
+        int successor = (sickPlace + 2) % 3;
+        if (isVoterPaused) {
+            cluster.stop(voter);
+        } else {
+            cluster.at(voter).isLogStalled = true;
+        }
+        Outcome outcome = cluster.at(successor).propose();
+        cluster.pass(3 * SECOND);
+        MemberCluster.Read read = cluster.read(successor);
+        cluster.pass(5 * TICK_NANOS);
+        assertThat(read.outcome).isEqualTo("passed");
+
+        cluster.goOn(voter);
+        cluster.at(voter).isLogStalled = false;
+        assertServed(outcome);
+        assertThat(cluster.leaderSeenBy(successor)).isEqualTo(successor);
+    }
+
     @Test
     void leaderHandsOverBeforeItsBoundDelaysTheOthers() {
         stallDiskOf(/* isLeader= */ true, 3);
@@ -200,6 +224,28 @@ final class SlowDiskTest {
         fillBound();
         assertThat(diskOf(sick).unstoredBytes())
                 .isLessThan(PeerTransport.IN_FLIGHT_BYTES_MAX + (1 << 20));
+    }
+
+    @Test
+    void writesBeyondAFullQueueAreSentAwayUntilSoonAfterTheStall() {
+        OneMember sick = stallDiskOf(/* isLeader= */ false, 3);
+        fillBound();
+        assertThat(firstRefusal(sick)).isEqualTo(EtcdError.SENT_AWAY);
+
+        sick.isLogStalled = false;
+        cluster.pass(2 * TICK_NANOS);
+        assertThat(firstRefusal(sick)).isEqualTo(EtcdError.SENT_AWAY);
+
+        cluster.pass(2 * SECOND);
+        assertThat(firstRefusal(sick)).isEqualTo(EtcdError.TOO_MANY_REQUESTS);
+    }
+
+    private static EtcdError firstRefusal(OneMember member) {
+        Outcome outcome = member.propose();
+        while (outcome.isOpen()) {
+            outcome = member.propose();
+        }
+        return outcome.refusedWith();
     }
 
     @Test
