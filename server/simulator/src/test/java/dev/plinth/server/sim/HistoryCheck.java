@@ -81,10 +81,14 @@ public final class HistoryCheck {
 
     /**
      * Clients may retry a failed write, so the member must not propose it after reporting the
-     * failure.
+     * failure. Even careful clients repeat a write that was sent away, so that is never in the log.
      */
     private void checkFailure(Operation operation) {
         Committed entry = committed.ofRequest(operation.requestId);
+        if (entry != null && operation.failure == EtcdError.SENT_AWAY) {
+            throw new Violation(
+                    "sent away", "entry %d was sent away: %s".formatted(entry.index(), operation));
+        }
         if (entry != null && operation.proposed > operation.failed) {
             throw new Violation(
                     "failed write comes back",

@@ -4,6 +4,7 @@ import com.google.protobuf.Message;
 import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
 import dev.plinth.api.etcdserverpb.LeaseKeepAliveRequest;
 import dev.plinth.server.error.EtcdError;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** A client's request and its outcome. */
@@ -60,6 +61,11 @@ public final class Operation {
     /** Why the state machine refused it. */
     @Nullable EtcdError refusal;
 
+    /** Why the member failed the request without a result; null if it did not. */
+    @Nullable EtcdError failure;
+
+    private Consumer<EtcdError> onFailure = _ -> {};
+
     Operation(int client, Kind kind, Message request, long begin) {
         this.client = client;
         this.kind = kind;
@@ -74,6 +80,16 @@ public final class Operation {
             case RENEW -> ((LeaseKeepAliveRequest) request).getID();
             default -> 0;
         };
+    }
+
+    /** Sets what runs if the member fails the request without a result. */
+    public void onFailure(Consumer<EtcdError> action) {
+        onFailure = action;
+    }
+
+    void fail(EtcdError error) {
+        failure = error;
+        onFailure.accept(error);
     }
 
     public boolean isAnswered() {

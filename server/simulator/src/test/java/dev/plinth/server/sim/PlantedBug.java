@@ -5,6 +5,7 @@ import dev.plinth.server.agent.AgentWaker;
 import dev.plinth.server.replication.consensus.LogTruncator;
 import dev.plinth.server.replication.consensus.WalWriter;
 import dev.plinth.server.replication.member.BarrierCallback;
+import dev.plinth.server.sim.availability.DiskTwinSimulation;
 import dev.plinth.server.sim.availability.TwinSimulation;
 import dev.plinth.server.state.cluster.ClusterMember;
 import dev.plinth.server.state.cluster.MemberJson;
@@ -168,6 +169,33 @@ public enum PlantedBug {
                     "isAllStoredOrWake",
                     returningTrue())),
 
+    /** A member waits for its own disk although it is told to hide it. */
+    SLOW_DISK_NOT_HIDDEN(in("dev.plinth.raft.NodeOutput", "canApplyUnstored", returningFalse())),
+
+    /** A leader does not learn that a follower's disk is slow, and withholds its commit index. */
+    SLOW_DISK_NOT_REPORTED(
+            in(
+                    "dev.plinth.raft.NodeOutput",
+                    "commitToReport",
+                    atStart(code -> code.lconst_0().lreturn()))),
+
+    /** A member at its bound lets calls time out. */
+    BLOCKED_CALLS_NOT_SENT_AWAY(
+            in(
+                    "dev.plinth.server.replication.consensus.BlockedCalls",
+                    "tick",
+                    withoutCallOf("failAll"))),
+
+    /** A member invites a client to repeat a write that may be in the log. */
+    TIMED_OUT_WRITE_SENT_AWAY(
+            in(
+                    "dev.plinth.server.replication.consensus.ConsensusMember",
+                    "timeoutReason",
+                    readingConstant("TIMEOUT", "SENT_AWAY"))),
+
+    /** A leader with a hung disk is deposed although no majority can elect its successor. */
+    HANDOVER_WITHOUT_MAJORITY(in("dev.plinth.raft.NodeOutput", "hidesSlowDisk", returningFalse())),
+
     /** A leader that stops takes the cold voters for the warm ones. */
     COLD_SUCCESSOR_CHOSEN(
             in(
@@ -305,15 +333,11 @@ public enum PlantedBug {
                     atStart(CodeBuilder::return_))),
 
     /** A forwarded proposal enters the log in a later term, although its sender repeats it. */
-    PROPOSAL_OUTLIVES_ITS_TERM(
-            in(
-                    "dev.plinth.raft.TermProposal",
-                    "isMarked",
-                    atStart(code -> code.iconst_0().ireturn()))),
+    PROPOSAL_OUTLIVES_ITS_TERM(in("dev.plinth.raft.TermProposal", "isMarked", returningFalse())),
 
     /** A compaction deletes revisions that a start needs to bring the saved index up to date. */
     COMPACTION_OVERTAKES_SAVED_INDEX(
-            in("dev.plinth.mvcc.Compactor", "startScan", withoutCallOf("onIndexCompacted"))),
+            in("dev.plinth.mvcc.Compactor", "compactIndex", withoutCallOf("onIndexCompacted"))),
 
     /** A save of the index keeps pieces that have changed. */
     SAVED_INDEX_KEEPS_OLD_PIECES(
@@ -379,6 +403,7 @@ public enum PlantedBug {
         return switch (this) {
             case COLD_SUCCESSOR_CHOSEN,
                     COLD_VOTER_CAMPAIGNS_FIRST,
+                    APPLY_LOOP_WAITS_FOR_LOG,
                     LEARNER_LIMIT_IS_LOCAL,
                     VOTERS_TAKEN_FROM_DATABASE ->
                     401;
@@ -386,15 +411,21 @@ public enum PlantedBug {
         };
     }
 
-    /** Whether the bug only delays calls, so that it takes a {@link TwinSimulation} to find it. */
-    boolean needsTwin() {
+    /** The simulator that must find it. A bug that only delays calls takes a twin. */
+    Class<?> simulator() {
         return switch (this) {
             case EARLY_COMMITS_WITH_VOTER_BEHIND,
                     EARLY_COMMITS_OF_WHOLE_BURST,
                     SLOW_READ_NOT_PASSED_TO_LEADER,
                     LEASE_WAITS_FOR_ALL_DECLARED ->
-                    true;
-            default -> false;
+                    TwinSimulation.class;
+            case SLOW_DISK_NOT_HIDDEN,
+                    SLOW_DISK_NOT_REPORTED,
+                    BLOCKED_CALLS_NOT_SENT_AWAY,
+                    TIMED_OUT_WRITE_SENT_AWAY,
+                    HANDOVER_WITHOUT_MAJORITY ->
+                    DiskTwinSimulation.class;
+            default -> ServerSimulationCampaign.class;
         };
     }
 
@@ -486,6 +517,16 @@ public enum PlantedBug {
 
     private static CodeTransform readAs(String field, long value) {
         return afterRead(field, code -> code.pop2().loadConstant(value));
+    }
+
+    private static CodeTransform readingConstant(String name, String other) {
+        return (code, element) -> {
+            if (element instanceof FieldInstruction read && read.name().equalsString(name)) {
+                code.getstatic(read.owner().asSymbol(), other, read.typeSymbol());
+            } else {
+                code.with(element);
+            }
+        };
     }
 
     private static CodeTransform withoutWriteOf(String field) {
@@ -583,6 +624,10 @@ public enum PlantedBug {
 
     private static CodeTransform returningTrue() {
         return atStart(code -> code.iconst_1().ireturn());
+    }
+
+    private static CodeTransform returningFalse() {
+        return atStart(code -> code.iconst_0().ireturn());
     }
 
     /** {@code contains(int root, byte[] key, long main, int sub)}. */

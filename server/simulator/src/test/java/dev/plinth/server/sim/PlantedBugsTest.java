@@ -2,6 +2,7 @@ package dev.plinth.server.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.sim.availability.DiskTwinSimulation;
 import dev.plinth.server.sim.availability.TwinSimulation;
 import java.lang.reflect.Method;
 import java.util.List;
@@ -55,9 +56,8 @@ class PlantedBugsTest {
     @MethodSource("chosen")
     @EnabledIfSystemProperty(named = "plinth.server.sim.bugs", matches = ".*")
     void isCaught(PlantedBug bug) throws ReflectiveOperationException {
-        Class<?> simulator =
-                bug.needsTwin() ? TwinSimulation.class : ServerSimulationCampaign.class;
-        String violation = firstViolation(new MutantLoader(bug), simulator, bug.firstSeed(), SEEDS);
+        String violation =
+                firstViolation(new MutantLoader(bug), bug.simulator(), bug.firstSeed(), SEEDS);
         System.out.println(bug + ": " + violation);
         assertThat(violation).startsWith("seed ");
     }
@@ -68,6 +68,7 @@ class PlantedBugsTest {
         MutantLoader loader = new MutantLoader(List.of());
         assertThat(firstViolation(loader, ServerSimulationCampaign.class, 1, 1)).isEmpty();
         assertThat(firstViolation(loader, TwinSimulation.class, 1, 1)).isEmpty();
+        assertThat(firstViolation(loader, DiskTwinSimulation.class, 1, 1)).isEmpty();
     }
 
     private static String firstViolation(

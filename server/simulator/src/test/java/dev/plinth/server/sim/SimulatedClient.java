@@ -219,6 +219,7 @@ public final class SimulatedClient {
 
                                         @Override
                                         public void failed(RefusedException reason) {
+                                            operation.fail(reason.error());
                                             unknown(operation);
                                         }
                                     });
@@ -256,6 +257,7 @@ public final class SimulatedClient {
         } else if (RefusedException.of(failure).error() == EtcdError.LEASE_NOT_FOUND) {
             refused(operation, 0, EtcdError.LEASE_NOT_FOUND);
         } else {
+            operation.fail(RefusedException.of(failure).error());
             unknown(operation);
         }
     }
@@ -339,6 +341,7 @@ public final class SimulatedClient {
                     @Override
                     public void failed(RefusedException reason) {
                         operation.failed = time.now();
+                        operation.fail(reason.error());
                         isRetrying = random.nextBoolean();
                         unknown(operation);
                     }

@@ -40,6 +40,7 @@ import java.util.random.RandomGeneratorFactory;
  *     voter is left. The last removal is the risky one, and is rare otherwise
  * @param catchesUpFromDisk whether slow followers get entries from the log's files
  * @param oneRoundTrip probability that a member uses the shortcuts; the others count as etcd does
+ * @param hideSlowDisk probability that a member applies entries before it has stored them
  * @param slow probability that a link or a disk is several times slower than the others
  * @param hasty probability that a client turns to another member as soon as it has a response
  */
@@ -73,6 +74,7 @@ public record SimulationOptions(
         boolean removesLeaders,
         boolean catchesUpFromDisk,
         double oneRoundTrip,
+        double hideSlowDisk,
         double slow,
         double hasty) {
     static final long MICRO = 1_000L;
@@ -138,12 +140,14 @@ public record SimulationOptions(
                 random.nextInt(8) == 0,
                 random.nextInt(3) == 0,
                 random.nextInt(4) == 0 ? 0.6 : 1,
+                /* hideSlowDisk= */ 0.9,
                 random.nextBoolean() ? 0.3 : 0,
                 random.nextBoolean() ? 0.5 : 0.05);
     }
 
     /** The options of a {@link TwinSimulation}, whose schedule has all its faults. */
-    public static SimulationOptions forTwin(long seed, boolean isOneRoundTrip) {
+    public static SimulationOptions forTwin(
+            long seed, boolean isOneRoundTrip, boolean hidesSlowDisk, long heapBytes) {
         RandomGenerator random = generator(seed, 0);
         return new SimulationOptions(
                 seed,
@@ -165,7 +169,7 @@ public record SimulationOptions(
                         10_000,
                         3 * SECOND,
                         64L << 20,
-                        1 << 30,
+                        heapBytes,
                         Limits.USUAL.exactSnapshotCountMax(),
                         /* isElastic= */ false),
                 WRITE_PATHS[0],
@@ -183,6 +187,7 @@ public record SimulationOptions(
                 /* removesLeaders= */ false,
                 /* catchesUpFromDisk= */ false,
                 /* oneRoundTrip= */ isOneRoundTrip ? 1 : 0,
+                /* hideSlowDisk= */ hidesSlowDisk ? 1 : 0,
                 /* slow= */ 0,
                 /* hasty= */ 0);
     }
@@ -264,8 +269,16 @@ public record SimulationOptions(
         return electionMillis * MILLI;
     }
 
+    public long heartbeatNanos() {
+        return electionNanos() / 10;
+    }
+
     public long minTtlSeconds() {
         return (3L * electionMillis / 2 + 999) / 1000;
+    }
+
+    private boolean hidesSlowDisk(int member) {
+        return generator(seed, 950 + member).nextInt(10) >= Math.round(10 * (1 - hideSlowDisk));
     }
 
     /** The flags of a member that do not say who it is. */
@@ -279,7 +292,7 @@ public record SimulationOptions(
                 "--snapshot-catchup-entries=" + catchUpEntries,
                 "--snapshot-catchup-bytes=" + catchUpBytes,
                 "--one-round-trip=" + (generator(seed, 900 + member).nextDouble() < oneRoundTrip),
-                "--hide-slow-disk=" + (generator(seed, 950 + member).nextInt(10) != 0),
+                "--hide-slow-disk=" + hidesSlowDisk(member),
                 "--catch-up-from-disk=" + catchesUpFromDisk,
                 "--compaction-batch-limit=" + compactionBatch,
                 "--wal-write-path=" + writePath);
@@ -343,6 +356,7 @@ public record SimulationOptions(
                 removesLeaders,
                 catchesUpFromDisk,
                 oneRoundTrip,
+                hideSlowDisk,
                 slow,
                 hasty);
     }

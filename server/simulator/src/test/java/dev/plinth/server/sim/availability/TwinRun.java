@@ -15,6 +15,7 @@ import dev.plinth.server.sim.StoreModel;
 import dev.plinth.server.sim.Timeline;
 import dev.plinth.server.sim.Violation;
 import dev.plinth.server.sim.Workload;
+import dev.plinth.server.sim.availability.TwinCall.Kind;
 import dev.plinth.server.sim.availability.TwinSchedule.Step;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -24,7 +25,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One of the two runs of a {@link TwinSimulation}. The first member leads. Every member gets each
+ * One of the two runs of a {@link TwinComparison}. The first member leads. Every member gets each
  * kind of call at fixed times, whether it has responded to the earlier ones or not.
  */
 final class TwinRun {
@@ -32,30 +33,17 @@ final class TwinRun {
     private static final long START_NANOS_MAX = 120 * SimulationOptions.SECOND;
     private static final long TTL_SECONDS = 3_600;
     private static final long UNKNOWN_LEASE = 7;
-    private static final ByteString BURST_KEY = ByteString.copyFromUtf8("k00");
+    private static final ByteString LARGE_KEY = ByteString.copyFromUtf8("k00");
 
     /** The leader stores a burst in many batches, and may declare the first ones. */
     private static final long BURST_GAP_NANOS = SimulationOptions.MILLI;
 
     private static final int HEARTBEATS_BETWEEN_CALLS = 2;
 
-    enum Kind {
-        READ,
-        WRITE,
-        RENEWAL,
-        RENEWAL_OF_UNKNOWN_LEASE
-    }
+    /** A new leader probes a follower, sends it the backlog, and then the repeated writes. */
+    private static final int TRIPS_OF_HANDOVER = 3;
 
-    /**
-     * @param at when it was sent, counted from the start of the calls
-     * @param waitsForOwnDisk whether the member's disk hung then, and the leader had applied more
-     */
-    record Call(long at, int member, Kind kind, Operation operation, boolean waitsForOwnDisk) {
-        /** How long the response took; {@link Operation#NEVER} if there was none. */
-        long nanos() {
-            return operation.nanos();
-        }
-    }
+    record Interval(long from, long to) {}
 
     private final SimulationOptions options;
     private final TwinSchedule schedule;
@@ -66,7 +54,14 @@ final class TwinRun {
     private final SimulatedNetwork network;
     private final Workload workload;
     private final SimulatedClient client;
-    private final List<Call> calls = new ArrayList<>();
+    private final List<TwinCall> calls = new ArrayList<>();
+    private final List<Interval> elections = new ArrayList<>();
+    private final List<Interval> handovers = new ArrayList<>();
+
+    /** When the calls began. The times of calls, faults and elections count from here. */
+    private long start;
+
+    private SimulatedMember lastLeader;
 
     TwinRun(SimulationOptions options, TwinSchedule schedule, @Nullable Consumer<String> trace) {
         this.options = options;
@@ -79,14 +74,14 @@ final class TwinRun {
                     new SimulatedMember(
                             i, time, options, options::clusterFlags, later, committed, log -> log);
         }
+        this.lastLeader = members[0];
         this.network = new SimulatedNetwork(time, options, members);
         later[0] = network;
         this.workload = new Workload(options, history);
         this.client = new SimulatedClient(0, time, options, members, workload, history, false);
     }
 
-    /** Returns the calls in the order in which they were sent. */
-    List<Call> run() {
+    void run() {
         try {
             Arrays.stream(members).forEach(SimulatedMember::start);
             await("the first member leads", this::makeFirstLead);
@@ -94,16 +89,30 @@ final class TwinRun {
             client.send(grant, members[0]);
             await("a lease is granted", grant::isAnswered);
             plan(grant);
-            time.passUntil(time.now() + schedule.nanos());
+            time.passUntil(time.now() + schedule.end());
             new HistoryCheck(
                             new StoreModel(options.minTtlSeconds()),
                             committed,
                             history.operations())
                     .check();
-            return calls;
         } finally {
             Arrays.stream(members).forEach(member -> member.end(End.POWER_LOSS));
         }
+    }
+
+    /** The calls in the order in which they were sent. */
+    List<TwinCall> calls() {
+        return calls;
+    }
+
+    /** The times around the handovers of a hung leader, while a link is slow. */
+    List<Interval> handovers() {
+        return handovers;
+    }
+
+    /** The times between the failure of a leader, and its return or the next one's election. */
+    List<Interval> elections() {
+        return elections;
     }
 
     Timeline time() {
@@ -135,88 +144,147 @@ final class TwinRun {
     }
 
     private void plan(Operation grant) {
-        long heartbeat = options.electionNanos() / 10;
-        long gap = HEARTBEATS_BETWEEN_CALLS * heartbeat / members.length;
+        start = time.now();
+        long gap = callGapNanos(options);
         for (int i = 0; i * gap < schedule.nanos(); i++) {
-            long at = i * gap;
             SimulatedMember member = members[i % members.length];
-            time.after(at, () -> call(at, member, grant));
+            time.after(i * gap, () -> callAll(member, grant));
+        }
+        long loadGap = schedule.loadGapNanos();
+        for (int i = 0; loadGap > 0 && i * loadGap < schedule.nanos(); i++) {
+            SimulatedMember member = members[i % members.length];
+            time.after(i * loadGap, () -> call(member, Kind.LARGE_WRITE, grant));
         }
         schedule.steps().forEach(step -> time.after(step.at(), () -> inject(step)));
         // Until then, a hung disk keeps the timeline from returning.
         time.after(
-                schedule.nanos(),
+                schedule.end(),
                 () -> Arrays.stream(members).forEach(member -> member.stalls().setDiskHung(false)));
     }
 
-    private void call(long at, SimulatedMember member, Operation grant) {
+    /** The time between two small writes, at any members. */
+    static long callGapNanos(SimulationOptions options) {
+        return HEARTBEATS_BETWEEN_CALLS * options.heartbeatNanos() / options.members();
+    }
+
+    private long now() {
+        return time.now() - start;
+    }
+
+    private void callAll(SimulatedMember member, Operation grant) {
+        noteHandover();
         for (Kind kind : Kind.values()) {
-            send(at, member, kind, grant);
+            if (kind != Kind.LARGE_WRITE) {
+                call(member, kind, grant);
+            }
         }
     }
 
-    private void send(long at, SimulatedMember member, Kind kind, Operation grant) {
+    private void call(SimulatedMember member, Kind kind, Operation grant) {
+        TwinCall call = new TwinCall(now(), member.index(), kind, waitsForOwnDisk(member));
+        calls.add(call);
+        attempt(call, grant);
+    }
+
+    private void attempt(TwinCall call, Operation grant) {
         int number = client.number();
         Operation operation =
-                switch (kind) {
+                switch (call.kind()) {
                     case READ -> Workload.registerGet(number, time.now());
                     case WRITE -> workload.registerPut(number, time.now());
+                    case LARGE_WRITE ->
+                            workload.largePut(
+                                    number, LARGE_KEY, TwinSchedule.LOAD_PUT_BYTES, time.now());
                     case RENEWAL -> Workload.renewal(number, grant, time.now());
                     case RENEWAL_OF_UNKNOWN_LEASE ->
                             Workload.renewal(number, UNKNOWN_LEASE, time.now());
                 };
-        calls.add(new Call(at, member.index(), kind, operation, waitsForOwnDisk(member)));
-        client.send(operation, member);
+        call.attempted(operation, now());
+        operation.onFailure(error -> {
+            if (call.failed(error, now())) {
+                time.after(TwinCall.REPEAT_NANOS, () -> attempt(call, grant));
+            }
+        });
+        client.send(operation, members[call.member()]);
     }
 
     private boolean waitsForOwnDisk(SimulatedMember member) {
         return member.isUp()
                 && member.stalls().isDiskHung()
+                && !member.config().raft().hidesSlowDisk()
+                && members[0].isUp()
                 && member.up().store().currentRevision()
                         < members[0].up().store().currentRevision();
     }
 
     private void inject(Step step) {
         time.tell(step::toString);
-        SimulatedMember follower = members[step.follower()];
+        SimulatedMember victim = members[step.member()];
+        if (step.fault().silences() && victim.isLeader()) {
+            elections.add(new Interval(now(), schedule.end()));
+            time.after(STEP_NANOS, this::awaitElection);
+        }
         switch (step.fault()) {
-            case DOWN -> follower.end(End.KILL);
-            case CUT_OFF -> setCut(follower, 0, true);
-            case PAUSED -> follower.pause(schedule.nanos() - step.at());
-            case CUT_FROM_FOLLOWERS -> setCut(follower, 1, true);
-            case HUNG_DISK -> follower.stalls().setDiskHung(true);
-            case DELAYED, LAGGING, BURST -> network.slowDownTowards(follower.index(), step.link());
+            case DOWN -> victim.end(End.KILL);
+            case CUT_OFF -> setCut(victim, 0, true);
+            case PAUSED -> victim.pause(schedule.end() - step.at());
+            case CUT_FROM_FOLLOWERS -> setCut(victim, 1, true);
+            case HUNG_DISK -> victim.stalls().setDiskHung(true);
+            case DELAYED, LAGGING, BURST -> network.slowDownTowards(victim.index(), step.link());
             case BURST_FOR_ALL -> {
                 for (int to = 1; to < members.length; to++) {
                     network.slowDownTowards(to, step.link());
                 }
             }
-            case REPAIRED -> repair(follower);
+            case REPAIRED -> repair(victim);
         }
         for (int i = 0; i < step.puts(); i++) {
             time.after(i * BURST_GAP_NANOS, this::putLargeValue);
         }
     }
 
-    private void putLargeValue() {
-        int bytes = TwinSchedule.BURST_PUT_BYTES;
-        client.send(workload.largePut(client.number(), BURST_KEY, bytes, time.now()), members[0]);
-    }
-
-    private void setCut(SimulatedMember follower, int firstOther, boolean isCut) {
-        for (int other = firstOther; other < members.length; other++) {
-            network.setCut(follower.index(), other, isCut);
-            network.setCut(other, follower.index(), isCut);
+    /** The runs hand over at different times. That delays no call, except over a slow link. */
+    private void noteHandover() {
+        for (SimulatedMember member : members) {
+            if (member.isLeader() && !lastLeader.isLeader()) {
+                long nanos = TRIPS_OF_HANDOVER * schedule.slowestLinkNanos(now());
+                if (nanos > 0 && lastLeader.stalls().isDiskHung()) {
+                    handovers.add(new Interval(now() - nanos, now() + nanos));
+                }
+                lastLeader = member;
+            }
         }
     }
 
-    private void repair(SimulatedMember follower) {
-        setCut(follower, 0, false);
-        network.slowDownTowards(follower.index(), SlowLink.NONE);
-        follower.stalls().setDiskHung(false);
-        follower.resumeNow();
-        if (!follower.isUp()) {
-            follower.start();
+    private void awaitElection() {
+        if (Arrays.stream(members)
+                .filter(SimulatedMember::isLeader)
+                .anyMatch(leader -> !schedule.silences(leader.index(), now(), now()))) {
+            elections.add(new Interval(elections.removeLast().from(), now()));
+        } else {
+            time.after(STEP_NANOS, this::awaitElection);
+        }
+    }
+
+    private void putLargeValue() {
+        int bytes = TwinSchedule.BURST_PUT_BYTES;
+        client.send(workload.largePut(client.number(), LARGE_KEY, bytes, time.now()), members[0]);
+    }
+
+    private void setCut(SimulatedMember victim, int firstOther, boolean isCut) {
+        for (int other = firstOther; other < members.length; other++) {
+            network.setCut(victim.index(), other, isCut);
+            network.setCut(other, victim.index(), isCut);
+        }
+    }
+
+    private void repair(SimulatedMember victim) {
+        setCut(victim, 0, false);
+        network.slowDownTowards(victim.index(), SlowLink.NONE);
+        victim.stalls().setDiskHung(false);
+        victim.resumeNow();
+        if (!victim.isUp()) {
+            victim.start();
         }
     }
 }

@@ -5,21 +5,24 @@ import static dev.plinth.server.sim.SimulationOptions.SECOND;
 import dev.plinth.server.sim.SimulationOptions;
 import dev.plinth.server.sim.SlowLink;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.random.RandomGenerator;
 
 /**
- * The faults that both runs of a {@link TwinSimulation} get. They hit only followers and links, and
- * leave the leader its majority, because an election would make the two runs differ by chance.
- *
- * <p>A fault begins only when the majority has stored the entries that followers may have committed
- * early during the previous one. Two faults within that time are the one case in which a read may
- * wait longer than on the ordinary path; docs/decide/guarantees.md states it.
+ * The faults and the load that both runs of a {@link TwinComparison} get. The first member leads at
+ * the start.
  *
  * @param steps in the order of their times, which count from the start of the calls
  * @param nanos how long clients send calls
+ * @param loadGapNanos the time between two puts of {@link #LOAD_PUT_BYTES}; 0 for none
  */
-record TwinSchedule(List<Step> steps, long nanos) {
+record TwinSchedule(List<Step> steps, long nanos, long loadGapNanos) {
+    /** The request timeout with the longest election timeout of a twin. */
+    static final long TIMEOUT_NANOS_MAX = 7 * SECOND;
+
+    static final int LOAD_PUT_BYTES = 1_000;
     static final int BURST_PUT_BYTES = 20_000;
 
     /** A leader notices within this many heartbeats that a voter does not keep up. */
@@ -27,6 +30,8 @@ record TwinSchedule(List<Step> steps, long nanos) {
 
     /** More than a leader lets followers commit early, after a time of small writes. */
     private static final int EARLY_BYTES = 300_000;
+
+    private static final int DESCRIBED_STEPS = 8;
 
     enum Fault {
         DOWN,
@@ -52,20 +57,32 @@ record TwinSchedule(List<Step> steps, long nanos) {
      * @param link how the fault slows down links
      * @param puts the size of its burst
      */
-    record Step(long at, Fault fault, int follower, SlowLink link, int puts) {
+    record Step(long at, Fault fault, int member, SlowLink link, int puts) {
+        Step(long at, Fault fault, int member) {
+            this(at, fault, member, SlowLink.NONE, /* puts= */ 0);
+        }
+
         /** When a slow link has carried the burst; {@link #at} for a step without one. */
         long burstEnd() {
             return at + link.transferNanos((long) puts * BURST_PUT_BYTES);
         }
 
-        boolean sendsBurstTo(int member) {
-            return fault == Fault.BURST_FOR_ALL || (fault == Fault.BURST && follower == member);
+        boolean sendsBurstTo(int receiver) {
+            return fault == Fault.BURST_FOR_ALL || (fault == Fault.BURST && member == receiver);
         }
     }
 
+    /**
+     * Draws the faults of a {@link TwinSimulation}. They hit followers and links, and leave the
+     * leader its majority. In one seed of three, the leader then fails.
+     *
+     * <p>A fault begins only when the majority has stored the entries that followers may have
+     * committed early during the previous one. Two faults within that time are the one case in
+     * which a read may wait longer than on the ordinary path; docs/decide/guarantees.md states it.
+     */
     static TwinSchedule draw(SimulationOptions options) {
         RandomGenerator random = SimulationOptions.generator(options.seed(), 14);
-        long heartbeat = options.electionNanos() / 10;
+        long heartbeat = options.heartbeatNanos();
         boolean[] isSilent = new boolean[options.members()];
         int silentMax = options.members() / 2;
         int silent = 0;
@@ -97,7 +114,36 @@ record TwinSchedule(List<Step> steps, long nanos) {
             at += longestDelay + step.link().lagNanos();
             at += step.link().transferNanos(EARLY_BYTES);
         }
-        return new TwinSchedule(List.copyOf(steps), at + 2 * options.electionNanos());
+        at += 2 * options.electionNanos();
+        if (random.nextInt(3) == 0) {
+            at = failLeader(steps, at, isSilent, options, random);
+        }
+        return new TwinSchedule(List.copyOf(steps), at, /* loadGapNanos= */ 0);
+    }
+
+    /**
+     * The runs may elect different members, so those that can win must be alike. They are repaired
+     * first. Returns the end of the calls.
+     */
+    private static long failLeader(
+            List<Step> steps,
+            long from,
+            boolean[] isSilent,
+            SimulationOptions options,
+            RandomGenerator random) {
+        long at = Math.max(from, steps.stream().mapToLong(Step::burstEnd).max().orElseThrow());
+        int spare = options.members() / 2 - 1;
+        for (int follower = 1; follower < options.members(); follower++) {
+            if (isSilent[follower] && spare > 0) {
+                spare--;
+            } else {
+                steps.add(new Step(at, Fault.REPAIRED, follower));
+            }
+        }
+        at += 3 * options.electionNanos() + random.nextLong(options.electionNanos());
+        List<Fault> faults = List.of(Fault.DOWN, Fault.CUT_OFF, Fault.PAUSED, Fault.HUNG_DISK);
+        steps.add(new Step(at, faults.get(random.nextInt(faults.size())), /* member= */ 0));
+        return at + 6 * options.electionNanos();
     }
 
     /**
@@ -114,13 +160,46 @@ record TwinSchedule(List<Step> steps, long nanos) {
             if (step.sendsBurstTo(member)) {
                 burstEnd = step.burstEnd();
             }
-            if (step.follower() == member && step.at() <= to) {
+            if (step.member() == member && step.at() <= to) {
                 boolean isRepaired =
                         step.fault() == Fault.REPAIRED && Math.max(step.at(), burstEnd) < from;
                 isSilent = step.fault().silences() || (isSilent && !isRepaired);
             }
         }
         return isSilent;
+    }
+
+    /** The end of a run. The faults last until then, and the last calls can time out before. */
+    long end() {
+        return nanos + 10 * SECOND;
+    }
+
+    /** The last few faults up to a time, for a message. */
+    String describeUntil(long time) {
+        List<String> faults =
+                steps.stream()
+                        .filter(step -> step.at() <= time)
+                        .map(step ->
+                                "%s of %d at %.3f"
+                                        .formatted(step.fault(), step.member(), step.at() / 1e9))
+                        .toList();
+        return faults.subList(Math.max(0, faults.size() - DESCRIBED_STEPS), faults.size())
+                .toString();
+    }
+
+    /** The longest that a slow link holds up an entry at this time, apart from bursts. */
+    long slowestLinkNanos(long time) {
+        Map<Integer, SlowLink> links = new HashMap<>();
+        for (Step step : steps) {
+            if (step.at() <= time
+                    && (step.fault() == Fault.REPAIRED || !step.link().equals(SlowLink.NONE))) {
+                links.put(step.member(), step.link());
+            }
+        }
+        return links.values().stream()
+                .mapToLong(link -> link.delayNanos() + link.lagNanos())
+                .max()
+                .orElse(0);
     }
 
     boolean hasBurstAt(long time) {

@@ -8,6 +8,10 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 class TwinSimulationTest {
+    /** The totals of the excused calls need many seeds to show a loss. */
+    private static final int SEEDS =
+            Integer.getInteger("plinth.twin.seeds", Boolean.getBoolean("plinth.full") ? 500 : 4);
+
     @BeforeAll
     static void quiet() {
         ServerSimulationCampaign.quietLog();
@@ -18,9 +22,14 @@ class TwinSimulationTest {
         ServerSimulationCampaign.usualLog();
     }
 
-    /** These seeds have bursts, lag, a hung disk and a follower that is cut off. */
+    /** The first seeds have bursts, lag, a hung disk and a follower that is cut off. */
     @Test
     void shortcutsServeWhatTheOrdinaryPathServes() {
-        assertThat(TwinSimulation.firstViolation(6, 4)).isEmpty();
+        assertThat(TwinSimulation.firstViolation(6, SEEDS)).isEmpty();
+    }
+
+    @Test
+    void hidingASlowDiskLosesNoCall() {
+        assertThat(DiskTwinSimulation.firstViolation(1, SEEDS)).isEmpty();
     }
 }

@@ -3,6 +3,7 @@ package dev.plinth.server.sim.campaign;
 import dev.plinth.raft.sim.RaftSeed;
 import dev.plinth.server.sim.ServerSimulationCampaign;
 import dev.plinth.server.sim.admission.AdmissionSimulation;
+import dev.plinth.server.sim.availability.DiskTwinSimulation;
 import dev.plinth.server.sim.availability.TwinSimulation;
 import dev.plinth.server.sim.keyspaces.KeyspaceSimulation;
 import dev.plinth.server.sim.operator.OperatorSimulation;
@@ -19,6 +20,7 @@ final class Simulators {
                     new Simulator("raft", 1, 50, Simulators::raft),
                     new Simulator("server", 10, 10, ServerSimulationCampaign::run),
                     new Simulator("twin", 2, 10, TwinSimulation::run),
+                    new Simulator("twin-disk", 2, 4, DiskTwinSimulation::run),
                     new Simulator("steward", 3, 1, StewardSeed::inStatefulSet),
                     new Simulator("steward-machines", 1, 1, StewardSeed::onMachines),
                     new Simulator("admission", 2, 10, AdmissionSimulation::outcome),
