@@ -502,7 +502,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
 
         @Override
         public void defragment(long patienceNanos) {
-            world.steps.count("defragment");
+            world.steps.defragments(SimulatedPod.this);
             var _ = member.backend().defragment();
             if (isFilled) {
                 giveRoom(true);

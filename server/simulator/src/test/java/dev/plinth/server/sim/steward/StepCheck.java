@@ -203,6 +203,21 @@ final class StepCheck {
         }
     }
 
+    void defragments(SimulatedPod pod) {
+        count("defragment");
+        requireOwnDisk(pod, "defragment");
+    }
+
+    /**
+     * A member passes reads without its disk, but must not act. One that is alone writes no probe.
+     */
+    private void requireOwnDisk(SimulatedPod pod, String kind) {
+        if (truthOf(pod).isHung() && pod.slot.up().view().members().size() > 1) {
+            violated(
+                    "own disk", pod.name + " takes the step \"" + kind + "\" while its disk hangs");
+        }
+    }
+
     /** A damaged member stops for its repair. */
     void restarts(SimulatedPod pod) {
         count("restart");
@@ -256,6 +271,9 @@ final class StepCheck {
     private <T> CompletionStage<T> change(
             SimulatedPod by, String kind, Supplier<CompletionStage<T>> call) {
         count(kind);
+        if (!kind.equals("hand over")) {
+            requireOwnDisk(by, kind);
+        }
         world.time.tell(() -> by.name + ": " + kind);
         changing.entrySet().removeIf(each -> each.getValue().isOver(each.getKey()));
         for (SimulatedPod other : changing.keySet()) {

@@ -120,6 +120,12 @@ class StewardSimulationTest {
                                         MethodTypeDesc.of(
                                                 type(OptionalLong.class), ConstantDescs.CD_long))
                                 .areturn())),
+        /** A member that passes reads takes its own disk for working. */
+        OWN_DISK_IS_IGNORED(
+                Safety.class.getName(),
+                "ownDiskProblem",
+                "own disk",
+                PlantedBug.atStart(code -> code.aconst_null().areturn())),
         /** The rules ignore the alarm CORRUPT. */
         SUSPECT_COUNTS_AS_SOUND(
                 Safety.class.getName(), "isSuspect", "quorum|wrong keys", returns(false)),
