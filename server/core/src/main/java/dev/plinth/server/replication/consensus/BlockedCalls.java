@@ -13,8 +13,8 @@ import dev.plinth.server.state.result.RefusedException;
  * another one. The writes among them were never proposed, so they may be repeated.
  *
  * <p>A call is only sent away if the others have committed an entry within the last election
- * timeout. Otherwise no member could serve it, and it waits here. An idle cluster commits nothing
- * either, so this class finds out with a probe.
+ * timeout. Otherwise no member could serve it, and it waits here if there is room. An idle cluster
+ * commits nothing either, so this class finds out with a probe.
  *
  * <p>Calls wait for the next tick, or for a few if ticks are short. So a Go client with only this
  * endpoint waits at least as long as the request timeout would let it. Only for the raft loop.
@@ -86,7 +86,9 @@ final class BlockedCalls {
         if (disk.status().isStuck()) {
             whileStuck.run();
         }
-        if (ticksSinceCommit < electionTicks) {
+        // If the same writes stayed in a full queue, the others would use up their attempts at
+        // once.
+        if (ticksSinceCommit < electionTicks || proposals.isFull()) {
             if (ticks % ticksPerAttempt == 0) {
                 RefusedException reason = RefusedException.of(EtcdError.SENT_AWAY);
                 proposals.failAll(reason);

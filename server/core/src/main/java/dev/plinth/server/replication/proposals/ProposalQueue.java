@@ -117,6 +117,10 @@ public final class ProposalQueue {
         return waitingBytes.get();
     }
 
+    public boolean isFull() {
+        return waitingBytes.get() >= waitingBytesMax || queue.size() >= PROPOSALS_MAX;
+    }
+
     public int size() {
         return queue.size();
     }

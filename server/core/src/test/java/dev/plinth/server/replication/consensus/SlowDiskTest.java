@@ -240,6 +240,18 @@ final class SlowDiskTest {
         assertThat(firstRefusal(sick)).isEqualTo(EtcdError.TOO_MANY_REQUESTS);
     }
 
+    @Test
+    void writesTakeTurnsInAFullQueueEvenIfNobodyCommits() {
+        OneMember sick = stallDiskOf(/* isLeader= */ false, 3);
+        fillBound();
+        other(1).isLogStalled = true;
+        cluster.pass(2 * SECOND);
+        Outcome first = sick.propose();
+        var _ = firstRefusal(sick);
+        cluster.pass(TICK_NANOS);
+        assertThat(first.refusedWith()).isEqualTo(EtcdError.SENT_AWAY);
+    }
+
     private static EtcdError firstRefusal(OneMember member) {
         Outcome outcome = member.propose();
         while (outcome.isOpen()) {
