@@ -60,8 +60,9 @@ record SlowDisks(List<Stop> stops, boolean leavesHealthyMajority, TwinSchedule s
         }
         steps.sort(Comparator.comparingLong(Step::at));
         // Another fault excuses many calls, so more must follow it.
-        long end = stops.getLast().to() + (hasOtherFault ? 6 : 2) * options.electionNanos();
-        long loadGap = (10 + random.nextInt(70)) * MILLI;
+        long end = stops.getLast().to() + (hasOtherFault ? 8 : 2) * options.electionNanos();
+        // Each put needs neighbours at its member that it can be compared with.
+        long loadGap = random.nextLong(10 * MILLI, 4 * options.heartbeatNanos() / members.size());
         return new SlowDisks(
                 stops,
                 !hasOtherFault && count <= members.size() / 2,

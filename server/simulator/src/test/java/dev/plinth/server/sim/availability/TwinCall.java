@@ -88,6 +88,10 @@ final class TwinCall {
         return failure == EtcdError.TOO_MANY_REQUESTS;
     }
 
+    boolean hasTimedOut() {
+        return failure == EtcdError.TIMEOUT || failure == EtcdError.TIMEOUT_LEADER_FAILURE;
+    }
+
     boolean isServed() {
         return nanos() != Operation.NEVER;
     }

@@ -1,5 +1,6 @@
 package dev.plinth.server.sim.availability;
 
+import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.sim.Operation;
 import dev.plinth.server.sim.SimulationOptions;
 import dev.plinth.server.sim.Violation;
@@ -45,13 +46,16 @@ final class TwinComparison {
     enum Excuse {
         /** The call's member is silent, or has just returned. */
         SILENT_MEMBER,
-        /** A leader has failed in one of the runs, and the next one's timeout is random. */
+        /** In one of the runs, a leader has failed, or a fault has begun during a handover. */
         ELECTION,
         /** Both runs pay for a handover over a slow link, but at different times. */
         HANDOVER_OVER_SLOW_LINK,
         /** Without the feature, the member's queue overflows, and takes only some of the writes. */
         FULL_QUEUE,
-        /** Without the feature, this call or one of its neighbours is not served. */
+        /**
+         * Without the feature, this call or one of its neighbours is not served, or only just
+         * before the timeout that ends this one.
+         */
         NOT_SERVED,
         /** See {@link #waitsForOwnDisk}. Only with {@code --hide-slow-disk=false}. */
         OWN_DISK
@@ -59,15 +63,18 @@ final class TwinComparison {
 
     private final TwinSchedule schedule;
     private final long heartbeat;
+    private final long timeoutNanos;
     private final TwinRun without;
     private final TwinRun with;
     private final Map<Excuse, Difference> excused = new EnumMap<>(Excuse.class);
     private final List<TwinCall> refusedWithoutFeature = new ArrayList<>();
     private int compared;
 
-    private TwinComparison(TwinSchedule schedule, long heartbeat, TwinRun without, TwinRun with) {
+    private TwinComparison(
+            TwinSchedule schedule, SimulationOptions options, TwinRun without, TwinRun with) {
         this.schedule = schedule;
-        this.heartbeat = heartbeat;
+        this.heartbeat = options.heartbeatNanos();
+        this.timeoutNanos = 5 * SimulationOptions.SECOND + 2 * options.electionNanos();
         this.without = without;
         this.with = with;
     }
@@ -85,7 +92,7 @@ final class TwinComparison {
         TwinComparison comparison =
                 new TwinComparison(
                         schedule,
-                        with.heartbeatNanos(),
+                        with,
                         new TwinRun(without, schedule, labelled("without", trace)),
                         new TwinRun(with, schedule, labelled("with", trace)));
         comparison.without.run();
@@ -141,7 +148,11 @@ final class TwinComparison {
                 usualNanos == Operation.NEVER
                         ? 0
                         : usualNanos + usualNanos / 4 + SLACK_HEARTBEATS * heartbeat;
-        Excuse excuse = excuse(call, allowed);
+        // A leader whose log is full drops a forwarded write a little before its timeout.
+        long waitNanosMax =
+                call.kind().isWrite() ? MessageReceiver.PROPOSAL_WAIT_NANOS_MAX : timeoutNanos;
+        boolean isNearTimeout = usualNanos > waitNanosMax - SLACK_HEARTBEATS * heartbeat;
+        Excuse excuse = excuse(call, isNearTimeout && call.hasTimedOut() ? 0 : allowed);
         if (excuse != null) {
             excused.merge(excuse, difference(usual, call), Difference::plus);
         } else if (call.nanos() <= allowed) {
@@ -184,7 +195,7 @@ final class TwinComparison {
 
     private boolean overflowsWithoutFeature(int member, long from, long to) {
         // A write waits in the queue for up to its timeout.
-        long earliest = from - TwinSchedule.TIMEOUT_NANOS_MAX;
+        long earliest = from - timeoutNanos;
         return refusedWithoutFeature.stream()
                 .anyMatch(call ->
                         call.member() == member && earliest <= call.at() && call.at() <= to);

@@ -62,6 +62,7 @@ final class TwinRun {
     private long start;
 
     private SimulatedMember lastLeader;
+    private boolean hasLeader = true;
 
     TwinRun(SimulationOptions options, TwinSchedule schedule, @Nullable Consumer<String> trace) {
         this.options = options;
@@ -172,6 +173,7 @@ final class TwinRun {
     }
 
     private void callAll(SimulatedMember member, Operation grant) {
+        noteInterruptedHandover();
         noteHandover();
         for (Kind kind : Kind.values()) {
             if (kind != Kind.LARGE_WRITE) {
@@ -221,8 +223,7 @@ final class TwinRun {
         time.tell(step::toString);
         SimulatedMember victim = members[step.member()];
         if (step.fault().silences() && victim.isLeader()) {
-            elections.add(new Interval(now(), schedule.end()));
-            time.after(STEP_NANOS, this::awaitElection);
+            beginElection();
         }
         switch (step.fault()) {
             case DOWN -> victim.end(End.KILL);
@@ -243,26 +244,52 @@ final class TwinRun {
         }
     }
 
-    /** The runs hand over at different times. That delays no call, except over a slow link. */
+    /**
+     * The runs hand over at different times. That delays no call, except over a slow link. There,
+     * the new leader may probe again and again: as in etcd, a follower drops an append that starts
+     * before the commit index of a heartbeat that has overtaken it.
+     */
     private void noteHandover() {
         for (SimulatedMember member : members) {
             if (member.isLeader() && !lastLeader.isLeader()) {
-                long nanos = TRIPS_OF_HANDOVER * schedule.slowestLinkNanos(now());
+                long nanos = schedule.slowestLinkNanos(now());
                 if (nanos > 0 && lastLeader.stalls().isDiskHung()) {
-                    handovers.add(new Interval(now() - nanos, now() + nanos));
+                    handovers.add(
+                            new Interval(
+                                    now() - TRIPS_OF_HANDOVER * nanos,
+                                    schedule.linksRepairedAfter(now()) + nanos));
                 }
                 lastLeader = member;
             }
         }
     }
 
-    private void awaitElection() {
+    /** A fault that begins during a handover can stop its election, whenever a run hands over. */
+    private void noteInterruptedHandover() {
+        boolean hadLeader = hasLeader;
+        hasLeader = Arrays.stream(members).anyMatch(SimulatedMember::isLeader);
+        long nanos = 2 * options.heartbeatNanos();
+        if (hadLeader
+                && !hasLeader
+                && lastLeader.stalls().isDiskHung()
+                && schedule.beginsFaultBetween(now() - nanos, now() + nanos)) {
+            beginElection();
+        }
+    }
+
+    private void beginElection() {
+        int place = elections.size();
+        elections.add(new Interval(now(), schedule.end()));
+        time.after(STEP_NANOS, () -> awaitElection(place));
+    }
+
+    private void awaitElection(int place) {
         if (Arrays.stream(members)
                 .filter(SimulatedMember::isLeader)
                 .anyMatch(leader -> !schedule.silences(leader.index(), now(), now()))) {
-            elections.add(new Interval(elections.removeLast().from(), now()));
+            elections.set(place, new Interval(elections.get(place).from(), now()));
         } else {
-            time.after(STEP_NANOS, this::awaitElection);
+            time.after(STEP_NANOS, () -> awaitElection(place));
         }
     }
 

@@ -19,9 +19,6 @@ import java.util.random.RandomGenerator;
  * @param loadGapNanos the time between two puts of {@link #LOAD_PUT_BYTES}; 0 for none
  */
 record TwinSchedule(List<Step> steps, long nanos, long loadGapNanos) {
-    /** The request timeout with the longest election timeout of a twin. */
-    static final long TIMEOUT_NANOS_MAX = 7 * SECOND;
-
     static final int LOAD_PUT_BYTES = 1_000;
     static final int BURST_PUT_BYTES = 20_000;
 
@@ -200,6 +197,20 @@ record TwinSchedule(List<Step> steps, long nanos, long loadGapNanos) {
                 .mapToLong(link -> link.delayNanos() + link.lagNanos())
                 .max()
                 .orElse(0);
+    }
+
+    long linksRepairedAfter(long time) {
+        return steps.stream()
+                .mapToLong(Step::at)
+                .filter(at -> at >= time && slowestLinkNanos(at) == 0)
+                .findFirst()
+                .orElse(end());
+    }
+
+    boolean beginsFaultBetween(long from, long to) {
+        return steps.stream()
+                .anyMatch(step ->
+                        step.fault() != Fault.REPAIRED && from <= step.at() && step.at() <= to);
     }
 
     boolean hasBurstAt(long time) {
