@@ -1,5 +1,6 @@
 /*
- * A model of commits, reads, elections and changes of membership with RaftConfig.oneRoundTrip, for Spin.
+ * A model of commits, reads, elections and changes of membership with RaftConfig.oneRoundTrip, for Spin. One member
+ * may also apply entries before it has stored them, as with NodeOutput.allowApplyingUnstored.
  * docs/develop/consensus.md has the rules, and the script "check" beside this file runs it.
  *
  * The model allows more than the code does, in few states:
@@ -9,18 +10,21 @@
  * - A follower's log is its disk, because it tells nobody of an entry before the sync. So a restart only makes
  *   it pause. A leader may be ahead of its own disk, and loses those entries when it steps down.
  * - An election is one step, because a member that has voted takes no more entries from the old leader.
- * - Only changes of membership are applied, at any time after their commit.
+ * - Changes of membership are applied at any time after their commit.
+ * - Only the member AHEAD applies other entries, and has a database. It may have any part of its term's log in
+ *   memory, and learns of any commit at once. A crash leaves it with its stored log and its database.
  *
  * It leaves out two things that the code can do:
  *
- * - A follower commits an entry before its own sync, because a majority of others has it. Reads and elections
- *   only depend on that majority, not on who has counted it.
+ * - A follower other than AHEAD commits an entry before its own sync, because a majority of others has it. Reads
+ *   and elections only depend on that majority, not on who has counted it.
  * - A follower reports less for a read than it has just acknowledged to the leader. Other followers only count
  *   what it reports, and every read covers the leader's commit index.
  *
  * MEMBERS                   how many there are. Those that are no voters are learners
  * VOTERS                    the first voters, one bit for each. Member 0 leads term 1
  * TERMS, ENTRIES, CHANGES   limits of a run
+ * AHEAD                     the member that applies before it stores, or -1
  * BUG                       one of the numbers below, or 0
  */
 #define OLD_READ_INDEX 1
@@ -28,6 +32,10 @@
 #define LEARNER_COUNTED 3
 #define STALE_CONFIGURATION 4
 #define DECLARED_BEFORE_SYNC 5
+#define APPLIED_AFTER_OLD_TERM 6
+#define FLUSHED_BEFORE_SYNC 7
+#define CHANGE_APPLIED_BEFORE_SYNC 8
+#define UNSTORED_ENTRY_COUNTED 9
 
 #define HAS(set, member) (((set) >> (member)) & 1)
 #define COUNT(set) (HAS(set, 0) + HAS(set, 1) + HAS(set, 2) + HAS(set, 3) + HAS(set, 4))
@@ -57,6 +65,13 @@ byte term[MEMBERS], source[MEMBERS], length[MEMBERS], appliedChange[MEMBERS];
 /* The most that any member has committed, and the log that it is from. */
 byte committed, committedSource = 1;
 
+/*
+ * How many of the committed entries AHEAD has applied, and how many of those its database has on disk. What it has
+ * shown to a client is thus among the committed entries, which every later leader has and every later read covers.
+ * These two do not affect the read, nor it them. So they are 0 once it has begun, which saves many states.
+ */
+byte applied, flushed;
+
 /* One read. Others would not affect it. */
 byte reader = MEMBERS, readTerm, readVoters, readAppliedChange, mustSee;
 byte responded, reported[MEMBERS], leadersCommit;
@@ -67,8 +82,12 @@ hidden byte i, j, set, bound;
 #define LOG(m) terms[source[m]]
 #define LEADS(m) (terms[term[m]].isLeading && terms[term[m]].leader == m)
 #define VOTERS_OF(m) LOG(m).votersAfter[appliedChange[m]]
+#define IS_COMMITTED(log, n) ((n) <= committed && log.termOf[n] == terms[committedSource].termOf[n])
+#define HAS_STORED_COMMITTED(m, n) ((n) <= length[m] && IS_COMMITTED(LOG(m), n))
 #define LAST_TERM(m) LOG(m).termOf[length[m]]
 #define STORED_IN_TERM(m) (LAST_TERM(m) == term[m] -> length[m] : 0)
+#define IS_APPLYING (me == AHEAD && reader == MEMBERS)
+#define MAY_COMMIT_UP_TO (me == AHEAD -> T.declared : MIN(T.declared, T.stored[me]))
 #define HAS_COMMITTED_IN_TERM (term[me] == 1 || T.commit > 0)
 #define HAS_APPLIED_ALL (appliedChange[me] == T.lastChangeUpTo[T.length])
 #define IS_SETTLED (HAS_APPLIED_ALL && HAS(VOTERS_OF(me), me) && HAS_COMMITTED_IN_TERM)
@@ -117,6 +136,8 @@ inline elect(quorum) {
   }
   if
   :: set ->
+     /* No entry that a member may have applied is lost or replaced. */
+     assert(HAS_STORED_COMMITTED(me, committed));
      newestTerm++;
      for (i : 0 .. length[me]) {
        terms[newestTerm].termOf[i] = LOG(me).termOf[i];
@@ -142,6 +163,8 @@ inline commitEarly(n) {
   for (i : 0 .. MEMBERS - 1) { set = set | ((terms[term[me] - 1].stored[i] >= n) << i) }
 #elif BUG == DECLARED_BEFORE_SYNC
   set = set | (1 << T.leader);
+#elif BUG == UNSTORED_ENTRY_COUNTED
+  set = set | (1 << me);
 #endif
   if
 #if BUG == LEARNER_COUNTED
@@ -174,6 +197,9 @@ inline respondAsFollower() { responded = responded | (1 << me); reported[me] = S
 
 inline respondAsLeader() { responded = responded | (1 << me); reported[me] = T.declared; leadersCommit = T.commit }
 
+/* A start takes the log up to the database's index as committed, so the log must have the database's entries. */
+inline checkDatabase() { assert(me != AHEAD || HAS_STORED_COMMITTED(me, flushed)) }
+
 proctype member(byte me) {
   byte n;
 end:
@@ -205,8 +231,8 @@ end:
 
   /* A follower commits by itself. */
   :: atomic {
-       !LEADS(me) && MIN(T.declared, T.stored[me]) > 0 ->
-       select (n : 1 .. MIN(T.declared, T.stored[me]));
+       !LEADS(me) && MAY_COMMIT_UP_TO > 0 ->
+       select (n : 1 .. MAY_COMMIT_UP_TO);
        d_step {
          if
          :: T.termOf[n] == term[me] && (BUG == STALE_CONFIGURATION || appliedChange[me] >= T.lastChangeUpTo[n]) ->
@@ -218,7 +244,11 @@ end:
      }
 
   /* Any member stores the next entry in place of those that differ, applies a change, or enters a term. */
-  :: d_step { T.stored[me] < T.length -> T.stored[me]++; source[me] = term[me]; length[me] = T.stored[me] }
+  :: d_step {
+       T.stored[me] < T.length ->
+       T.stored[me]++; source[me] = term[me]; length[me] = T.stored[me];
+       checkDatabase()
+     }
   :: atomic {
        LOG(me).lastChangeUpTo[MIN(length[me], committed)] > appliedChange[me] ->
        select (n : appliedChange[me] + 1 .. MIN(length[me], committed));
@@ -237,6 +267,36 @@ end:
        d_step { enter(me, n); n = 0 }
      }
 
+#if AHEAD >= 0
+  /* It applies the next entry from its disk, or from memory. A change is applied by the step above. */
+  :: d_step {
+       IS_APPLYING && HAS_STORED_COMMITTED(me, applied + 1) &&
+       appliedChange[me] >= LOG(me).lastChangeUpTo[applied + 1] -> applied++
+     }
+  :: d_step {
+       IS_APPLYING && applied < T.length && IS_COMMITTED(T, applied + 1) &&
+       (BUG == APPLIED_AFTER_OLD_TERM || LAST_TERM(me) == term[me]) &&
+       (BUG == CHANGE_APPLIED_BEFORE_SYNC || appliedChange[me] >= T.lastChangeUpTo[applied + 1]) ->
+       applied++;
+       appliedChange[me] = MAX(appliedChange[me], T.lastChangeUpTo[applied])
+     }
+
+  /* A flush compares only indexes. */
+  :: d_step {
+       me == AHEAD && flushed < applied && (BUG == FLUSHED_BEFORE_SYNC || flushed < length[me]) ->
+       flushed++;
+       checkDatabase()
+     }
+
+  /* It crashes and returns, as a follower. It must still know the voters that it has counted with. */
+  :: d_step {
+       me == AHEAD ->
+       assert(HAS_STORED_COMMITTED(me, appliedChange[me]));
+       applied = flushed;
+       T.isLeading = T.isLeading && T.leader != me
+     }
+#endif
+
   /* A change arrives with the commit of the one before it, which a candidate must have applied. */
   :: atomic {
        newestTerm < TERMS && !LEADS(me) && length[me] < ENTRIES && HAS(VOTERS_OF(me), me) &&
@@ -253,8 +313,8 @@ end:
 
   /* The read. If the leader is the reader, it stands for every read that the leader confirms. */
   :: d_step {
-       reader == MEMBERS && committed > 0 && (!LEADS(me) || HAS_COMMITTED_IN_TERM) ->
-       reader = me; readTerm = term[me]; mustSee = committed;
+       reader == MEMBERS && committed > 0 && (T.leader != me || (LEADS(me) && HAS_COMMITTED_IN_TERM)) ->
+       reader = me; readTerm = term[me]; mustSee = committed; applied = 0; flushed = 0;
        if
        :: LEADS(me) -> respondAsLeader()
        :: else -> readVoters = VOTERS_OF(me); readAppliedChange = appliedChange[me]; respondAsFollower()
@@ -264,7 +324,7 @@ end:
        term[me] == readTerm && !HAS(responded, me) && LEADS(me) && IS_SETTLED &&
        readAppliedChange >= appliedChange[me] -> respondAsLeader()
      }
-  :: d_step { term[me] == readTerm && !HAS(responded, me) && !LEADS(me) -> respondAsFollower() }
+  :: d_step { term[me] == readTerm && !HAS(responded, me) && T.leader != me -> respondAsFollower() }
   :: d_step {
        reader == me && term[me] == readTerm && HAS(responded, T.leader) ->
        if
