@@ -1,6 +1,7 @@
 package dev.plinth.pagestore;
 
 import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.error.NotCachedException;
 import dev.plinth.pagestore.format.LeafPage;
 import dev.plinth.pagestore.tree.BucketTree;
 import dev.plinth.pagestore.tree.BucketTree.Entry;
@@ -130,7 +131,7 @@ public final class Bucket {
      * @return false if there is no such value; the view then stays unchanged
      */
     public boolean get(byte[] key, ByteView view) {
-        return get(key, key.length, view, /* used= */ null);
+        return get(key, key.length, view, /* used= */ null, /* mayWait= */ true);
     }
 
     /**
@@ -142,7 +143,17 @@ public final class Bucket {
      * older value of it. If that matters, use {@link #cursor(UsedPages)}.
      */
     public boolean get(byte[] key, ByteView view, UsedPages used) {
-        return get(key, key.length, view, used);
+        return get(key, key.length, view, used, /* mayWait= */ true);
+    }
+
+    /**
+     * Works as {@link #get(byte[], ByteView, UsedPages)} does, for a thread that must not wait for
+     * the device. That needs {@link Database#loadPagesOutsideJava}, and a read transaction.
+     *
+     * @throws NotCachedException if a page on the way to the value is not in memory
+     */
+    public boolean getIfCached(byte[] key, ByteView view, UsedPages used) {
+        return get(key, key.length, view, used, /* mayWait= */ false);
     }
 
     /**
@@ -151,7 +162,12 @@ public final class Bucket {
      */
     public boolean get(MemorySegment key, ByteView view) {
         return !isTooLongToExist(key)
-                && get(view.copyToScratch(key), (int) key.byteSize(), view, /* used= */ null);
+                && get(
+                        view.copyToScratch(key),
+                        (int) key.byteSize(),
+                        view,
+                        /* used= */ null,
+                        /* mayWait= */ true);
     }
 
     /** Whether a key can be treated as missing without a copy, which might not fit an array. */
@@ -160,17 +176,19 @@ public final class Bucket {
         return key.byteSize() > KEY_BYTES_MAX;
     }
 
-    private boolean get(byte[] key, int keyLength, ByteView view, @Nullable UsedPages used) {
+    private boolean get(
+            byte[] key, int keyLength, ByteView view, @Nullable UsedPages used, boolean mayWait) {
         requireValid();
         if (!tree.isWritable()) {
             LongConsumer pageListener = used == null ? null : used.listenerFor(this);
             long element =
                     TreeSearch.find(
                             transaction.pages(),
-                            tree.committedRootOffset(),
+                            tree.committedRootOffset(mayWait),
                             key,
                             keyLength,
-                            pageListener);
+                            pageListener,
+                            mayWait);
             if (element == TreeSearch.NOT_FOUND) {
                 return false;
             }

@@ -535,6 +535,25 @@ public final class Database implements AutoCloseable {
     }
 
     /**
+     * Makes readers and writers load a page that is not cached with a system call, instead of a
+     * page fault. A device that does not answer then stops only the threads that need it, and not
+     * the garbage collector with all others. This needs Linux 5.14, and regular calls of {@link
+     * #expireChecks}: a page that was cached counts as cached until then.
+     */
+    public void loadPagesOutsideJava() {
+        pageFile.loader().enable();
+    }
+
+    /**
+     * A number for the page load that has been waiting for the device for longest; 0 if none is. As
+     * long as it stays the same, that load has not ended. See {@link #loadPagesOutsideJava}. Any
+     * thread may call this, and never waits.
+     */
+    public long oldestPageLoad() {
+        return pageFile.loader().oldestLoad();
+    }
+
+    /**
      * Frees the buffers that large transactions have allocated and kept for reuse. Does nothing
      * while a write transaction is open.
      */
@@ -593,12 +612,13 @@ public final class Database implements AutoCloseable {
 
     /** Whether any page counts as checked, so that {@link #expireChecks} has something to do. */
     public boolean hasChecks() {
-        return pageFile.checkedPages().hasPages();
+        return pageFile.checkedPages().hasPages() || pageFile.loader().cachedPages().hasPages();
     }
 
     /** Sets a callback that runs, on any thread, when {@link #hasChecks} becomes true. */
     public void onFirstCheck(Runnable callback) {
         pageFile.checkedPages().onFirstAdd(callback);
+        pageFile.loader().cachedPages().onFirstAdd(callback);
     }
 
     /**

@@ -2,11 +2,14 @@ package dev.plinth.pagestore;
 
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.plinth.pagestore.error.NotCachedException;
 import dev.plinth.pagestore.file.PageFile;
 import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
+import dev.plinth.walio.io.Advice;
 import dev.plinth.walio.io.LinuxDisk;
 import dev.plinth.walio.io.Mapping;
 import java.io.IOException;
@@ -16,6 +19,8 @@ import java.nio.channels.Channels;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Asks the kernel what it has cached of a database that does not fit into the memory. */
 class PageCacheTest {
@@ -76,6 +81,44 @@ class PageCacheTest {
             }
             read.writeTo(Channels.newChannel(OutputStream.nullOutputStream()));
             assertThat(cachedBytes(database)).isBetween(hot, most);
+        }
+    }
+
+    /**
+     * One short value stays inside its parent's page. Long ones have branches and overflow pages.
+     */
+    @ParameterizedTest
+    @ValueSource(ints = {10, VALUE_BYTES})
+    void readThatMayNotWaitFailsUntilAnotherHasLoadedItsPages(int valueBytes) throws IOException {
+        int keys = valueBytes == VALUE_BYTES ? HOT_KEYS : 1;
+        try (Database database = open()) {
+            database.update(write -> {
+                for (int i = 0; i < keys; i++) {
+                    write.createBucketIfMissing(BUCKET).put(key(i), new byte[valueBytes]);
+                }
+            });
+            database.checkpoint();
+            database.loadPagesOutsideJava();
+            try (ReadTransaction read = database.beginRead()) {
+                Bucket bucket = requireNonNull(read.bucket(BUCKET));
+                ByteView value = new ByteView();
+                assertThat(bucket.getIfCached(key(0), value, new UsedPages())).isTrue();
+
+                PageFile file = database.pageFile();
+                file.mapping().advise(Advice.DONT_NEED, 0, file.fileBytes());
+                file.file().dropCache(0, file.fileBytes());
+                assumeTrue(cachedBytes(database) == 0, "the temporary folder is in memory");
+                database.expireChecks();
+                assertThatThrownBy(() -> bucket.getIfCached(key(0), value, new UsedPages()))
+                        .isInstanceOf(NotCachedException.class);
+                assertThat(cachedBytes(database)).isZero();
+
+                assertThat(bucket.get(key(0), value)).isTrue();
+                assertThat(database.oldestPageLoad()).isZero();
+                database.expireChecks();
+                assertThat(bucket.getIfCached(key(0), value, new UsedPages())).isTrue();
+                assertThat(value.length()).isEqualTo(valueBytes);
+            }
         }
     }
 

@@ -54,9 +54,14 @@ public final class CheckedPages {
 
     /** Marks the page as validated. */
     public void add(long page) {
+        addGroup(page, 1L << page);
+    }
+
+    /** Marks those of the 64 pages that share a word with {@code page} whose bits are set. */
+    void addGroup(long page, long bits) {
         long[] current = words;
         if (page >>> 6 < current.length) {
-            WORD.getAndBitwiseOr(current, (int) (page >>> 6), 1L << page);
+            WORD.getAndBitwiseOr(current, (int) (page >>> 6), bits);
         }
         if (!hasPages) {
             hasPages = true;

@@ -129,6 +129,7 @@ public final class PageCache {
 
     /** Frees the memory of a range. The kernel keeps pages that are not on the device yet. */
     void drop(Mapping.Range range) {
+        pageFile.loader().forget(range);
         try {
             pageFile.mapping().advise(Advice.DONT_NEED, range.offset(), range.length());
             pageFile.file().dropCache(range.offset(), range.length());

@@ -77,6 +77,7 @@ public final class PageFile implements AutoCloseable {
     private final CheckedPages checkedPages = new CheckedPages();
     private final List<Mapping> mappings = new ArrayList<>();
     private final PageCache cache = new PageCache(this);
+    private final PageLoader loader = new PageLoader(this);
     private final UnsyncedPages unsynced;
     private final DiskSpace space;
     private final PageSums checksums;
@@ -329,6 +330,7 @@ public final class PageFile implements AutoCloseable {
     /** Makes every page need a new validation at its next use. Any thread may call this. */
     public void expireChecks() {
         long reads = mapping.deviceReads();
+        loader.forgetAll();
         checkedPages.clear();
         deviceReadsAtExpiry = reads;
         cache.onChecksExpired();
@@ -352,6 +354,10 @@ public final class PageFile implements AutoCloseable {
 
     public PageCache cache() {
         return cache;
+    }
+
+    public PageLoader loader() {
+        return loader;
     }
 
     public PageSums checksums() {
@@ -430,6 +436,7 @@ public final class PageFile implements AutoCloseable {
                 checkedPages,
                 checksums,
                 cache,
+                loader,
                 options.verifyKeyOrder());
     }
 
@@ -489,6 +496,7 @@ public final class PageFile implements AutoCloseable {
             throws IOException {
         long wanted = (highWaterMark + 1) * pageSize;
         checkedPages.ensureCapacity(highWaterMark);
+        loader.makeRoomFor(highWaterMark);
         cache.fileGrew();
         boolean resizes = wanted > fileBytes && options.syncGrowth();
         long preferred = wanted;

@@ -1,6 +1,7 @@
 package dev.plinth.pagestore.file;
 
 import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.error.NotCachedException;
 import dev.plinth.pagestore.format.PageHeader;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
@@ -30,6 +31,7 @@ public final class Pages {
     private final PageSums checksums;
     private final PageRules rules;
     private final PageCache cache;
+    private final PageLoader loader;
 
     /**
      * Creates a view of the first {@code highWaterMark} pages, which are those of the state.
@@ -45,6 +47,7 @@ public final class Pages {
             CheckedPages checked,
             PageSums checksums,
             PageCache cache,
+            PageLoader loader,
             boolean verifyKeyOrder) {
 
         this.map = map;
@@ -54,6 +57,7 @@ public final class Pages {
         this.checked = checked;
         this.checksums = checksums;
         this.cache = cache;
+        this.loader = loader;
         this.rules =
                 new PageRules(
                         file, pageSize, highWaterMark, pagesInFile, checksums, verifyKeyOrder);
@@ -83,11 +87,33 @@ public final class Pages {
      * @throws DatabaseException.Corrupted if the page is invalid
      */
     public long locate(long page) {
+        return locate(page, /* mayWait= */ true);
+    }
+
+    /**
+     * Like {@link #locate(long)}, for a caller that may have no time for the device.
+     *
+     * @throws NotCachedException if the {@link PageLoader} would have to wait, and may not
+     */
+    public long locate(long page, boolean mayWait) {
         if (!checked.contains(page)) {
-            fetchIfNeeded(page);
-            check(page);
+            if (mayWait) {
+                fetchIfNeeded(page);
+            }
+            check(page, mayWait);
         }
         return page * pageSize;
+    }
+
+    /**
+     * Lets the {@link PageLoader} load the bytes between two offsets, which are in a page that was
+     * located some time ago.
+     */
+    public void requireInMemory(long from, long to, boolean mayWait) {
+        if (loader.isEnabled() && from < to) {
+            long first = from / pageSize;
+            loader.require(first, Math.ceilDiv(to, pageSize) - first, mayWait);
+        }
     }
 
     /** If the file does not fit into the page cache, loads just this run, without read-ahead. */
@@ -140,7 +166,14 @@ public final class Pages {
     }
 
     /** Validates a readable branch or leaf. */
-    void check(long page) {
+    void check(long page, boolean mayWait) {
+        if (loader.isEnabled()) {
+            rules.requireReadable(page);
+            loader.require(page, 1, mayWait);
+            // The header is not validated yet, so it may claim any length.
+            long runPages = Math.min(runLength(page * pageSize), readableEnd() - page);
+            loader.require(page + 1, runPages - 1, mayWait);
+        }
         rules.requireTreePage(map, page * pageSize, page);
         checked.add(page);
     }
@@ -168,6 +201,7 @@ public final class Pages {
      */
     public long validateRunHeader(long page) {
         rules.requireReadable(page);
+        loader.require(page, 1, /* mayWait= */ true);
         rules.requireValidHeader(map, page * pageSize, page);
         return page * pageSize;
     }

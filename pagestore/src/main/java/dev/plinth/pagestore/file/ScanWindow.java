@@ -53,7 +53,7 @@ public final class ScanWindow implements AutoCloseable {
             prefetch(offset, pages.pageSize());
             long overflowPages = pages.runLength(pages.validateRunHeader(page)) - 1;
             prefetch(offset + pages.pageSize(), overflowPages * pages.pageSize());
-            pages.check(page);
+            pages.check(page, /* mayWait= */ true);
         }
         return pages.locate(page);
     }

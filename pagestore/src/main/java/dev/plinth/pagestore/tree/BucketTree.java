@@ -208,12 +208,21 @@ public final class BucketTree {
 
     /** The root page's offset in the mapping. Only valid while the root is not loaded as a node. */
     long rootOffset() {
-        return rootPage == INLINE ? inlineOffset : pages.locate(rootPage);
+        return committedRootOffset(/* mayWait= */ true);
     }
 
     /** Offset in the mapping at which the committed tree's root page starts. */
     public long committedRootOffset() {
         return rootOffset();
+    }
+
+    /** The same, for a caller that may not wait; see {@link Pages#locate(long, boolean)}. */
+    public long committedRootOffset(boolean mayWait) {
+        if (rootPage != INLINE) {
+            return pages.locate(rootPage, mayWait);
+        }
+        pages.requireInMemory(inlineOffset, inlineEnd, mayWait);
+        return inlineOffset;
     }
 
     public int pageSize() {

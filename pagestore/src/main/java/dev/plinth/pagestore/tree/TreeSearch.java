@@ -28,20 +28,23 @@ public final class TreeSearch {
      * @return the offset of the leaf element with this key, or {@link #NOT_FOUND}
      */
     public static long find(Pages pages, long rootOffset, byte[] key, int keyLength) {
-        return find(pages, rootOffset, key, keyLength, /* onLeafEntered= */ null);
+        return find(
+                pages, rootOffset, key, keyLength, /* onLeafEntered= */ null, /* mayWait= */ true);
     }
 
     /**
      * Finds a key, and reports which leaf it has searched.
      *
      * @param onLeafEntered gets the offset of that leaf, whether or not it has the key; may be null
+     * @param mayWait see {@link Pages#locate(long, boolean)}
      */
     public static long find(
             Pages pages,
             long rootOffset,
             byte[] key,
             int keyLength,
-            @Nullable LongConsumer onLeafEntered) {
+            @Nullable LongConsumer onLeafEntered,
+            boolean mayWait) {
         MemorySegment map = pages.map();
         boolean usesEstimates = KeyPositionEstimate.isUsefulFor(key, keyLength);
         float estimate = KeyPositionEstimate.NONE;
@@ -55,7 +58,7 @@ public final class TreeSearch {
             if (index + 1 < PageHeader.count(map, pageOffset)) {
                 upperBoundElement = element + BranchPage.ELEMENT_SIZE;
             }
-            pageOffset = pages.locate(BranchPage.child(map, element));
+            pageOffset = pages.locate(BranchPage.child(map, element), mayWait);
             if (depth == Pages.DEPTH_MAX) {
                 throw tooDeep(pages, pageOffset);
             }

@@ -11,7 +11,9 @@ public enum Advice {
     /** Read the range now, in the background. */
     WILL_NEED(3),
     /** This mapping's pages may be dropped. */
-    DONT_NEED(4);
+    DONT_NEED(4),
+    /** Read the range now, and wait for it. Linux before 5.14 refuses this. */
+    POPULATE_READ(22);
 
     /** The value of Linux's {@code MADV_} constant. */
     final int value;
