@@ -6,7 +6,6 @@ import dev.plinth.mvcc.backend.MetaKeys;
 import dev.plinth.mvcc.backend.SchemaBucket;
 import dev.plinth.mvcc.buffer.Changes;
 import dev.plinth.mvcc.buffer.RevisionSegment;
-import dev.plinth.mvcc.codec.EventEncoder;
 import dev.plinth.mvcc.codec.RevisionKey;
 import dev.plinth.mvcc.error.MvccException;
 import dev.plinth.mvcc.error.StoreCorruptedException;
@@ -17,10 +16,10 @@ import dev.plinth.mvcc.usage.Usage;
 import dev.plinth.mvcc.watch.PreviousPairs;
 import dev.plinth.mvcc.watch.WatchHub;
 import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.pagestore.error.NotCachedException;
 import dev.plinth.walio.io.Check;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -48,6 +47,8 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     private final Compactor compactor;
     private final CompactionHashes compactionHashes = new CompactionHashes();
     private final WatchHub watchHub;
+    private final PreviousPairs previousPairs = new PreviousPairReader(this::read);
+    private final PreviousPairs cachedPreviousPairs = new PreviousPairReader(this::readCached);
     private final NamespaceQuotas quotas = new NamespaceQuotas();
     private final WriteView writeView;
 
@@ -120,6 +121,14 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     }
 
     /**
+     * Opens a view of the current state for a thread that must not wait for the disk. Its reads
+     * throw {@link NotCachedException} if they need a page that is not in memory.
+     */
+    public ReadView readCached() {
+        return read(/* heldRevision= */ Long.MAX_VALUE, /* mayWait= */ false);
+    }
+
+    /**
      * Keeps a revision readable for a response that is sent in several parts, even if the revision
      * is compacted meanwhile. Close the result soon, because it keeps compactions from deleting
      * that history.
@@ -136,6 +145,10 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
      * even if it was compacted. {@link Long#MAX_VALUE} means that no revision is held.
      */
     ReadView read(long heldRevision) {
+        return read(heldRevision, /* mayWait= */ true);
+    }
+
+    private ReadView read(long heldRevision, boolean mayWait) {
         while (true) {
             Backend backend = published.backend();
             int pinTicket = backend.epochs().pin();
@@ -149,7 +162,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
                 backend.epochs().unpin(pinTicket);
                 continue;
             }
-            ReadView view = view(state, pinTicket, heldRevision);
+            ReadView view = view(state, pinTicket, heldRevision, mayWait);
             if (compactRevision <= state.revision() || heldRevision < Long.MAX_VALUE) {
                 return view;
             }
@@ -174,10 +187,10 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
      * state pinned, so that it is still open.
      */
     ReadView readReplaced(PublishedState old, long heldRevision) {
-        return view(old, old.backend().epochs().pin(), heldRevision);
+        return view(old, old.backend().epochs().pin(), heldRevision, /* mayWait= */ true);
     }
 
-    private ReadView view(PublishedState state, int pinTicket, long heldRevision) {
+    private ReadView view(PublishedState state, int pinTicket, long heldRevision, boolean mayWait) {
         Backend backend = state.backend();
         // Load the write buffer before the page store's state (the generation). In the other order,
         // a flush between the two loads could leave a revision in neither of them.
@@ -187,7 +200,8 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
                 this,
                 backend.epochs(),
                 pinTicket,
-                new RangeReader(state.index().newReader(), new ValueLocator(segments, generation)),
+                new RangeReader(
+                        state.index().newReader(), new ValueLocator(segments, generation, mayWait)),
                 state.root(),
                 state.revision(),
                 Math.min(compactRevision, heldRevision));
@@ -328,44 +342,23 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
 
     @Override
     public byte[] withPrevious(byte[] event, byte[] key, long modRevision) {
-        return Objects.requireNonNull(withPrevious(event, key, modRevision, Integer.MAX_VALUE));
+        return previousPairs.withPrevious(event, key, modRevision);
     }
 
     @Override
     public int sizeWithPrevious(byte[] event, byte[] key, long modRevision) {
-        try (ReadView view = read()) {
-            RangeResult found =
-                    view.range(
-                            RangeQuery.of(key, /* end= */ null, /* limit= */ 0, modRevision - 1));
-            int added = found.size() == 0 ? 0 : EventEncoder.previousSize(found.encodedSize(0));
-            found.recheck(); // throws if a page that we have read is damaged
-            return event.length + added;
-        } catch (MvccException compacted) {
-            return event.length;
-        }
+        return previousPairs.sizeWithPrevious(event, key, modRevision);
     }
 
     @Override
     public byte @Nullable [] withPrevious(
             byte[] event, byte[] key, long modRevision, int addedBytesMax) {
-        try (ReadView view = read()) {
-            RangeResult found =
-                    view.range(
-                            RangeQuery.of(key, /* end= */ null, /* limit= */ 0, modRevision - 1));
-            if (found.size() == 0) {
-                return event;
-            }
-            if (EventEncoder.previousSize(found.encodedSize(0)) > addedBytesMax) {
-                return null;
-            }
-            byte[] eventWithPrevious =
-                    EventEncoder.withPrevious(
-                            event, found.memory(0), found.encodedOffset(0), found.encodedSize(0));
-            found.recheck();
-            return eventWithPrevious;
-        } catch (MvccException compacted) {
-            return event;
-        }
+        return previousPairs.withPrevious(event, key, modRevision, addedBytesMax);
+    }
+
+    /** Looks up previous pairs as this store does, but in the views of {@link #readCached}. */
+    public PreviousPairs cachedPreviousPairs() {
+        return cachedPreviousPairs;
     }
 
     public WatchHub watchHub() {

@@ -26,6 +26,8 @@ final class ValueLocator {
     /** The page store's state after the last flush. */
     private final Generation generation;
 
+    private final boolean mayWait;
+
     // Where the last located pair is.
     MemorySegment memory = MemorySegment.NULL;
     long offset;
@@ -35,8 +37,11 @@ final class ValueLocator {
      * The caller must load the segments before the generation. In the other order, a flush between
      * the two loads could leave a pair in neither of them. The caller must also keep an epoch
      * pinned, so that their memory is not reused.
+     *
+     * @param mayWait whether to wait for a page that is not cached, instead of throwing
      */
-    ValueLocator(RevisionSegment[] segments, Generation generation) {
+    ValueLocator(RevisionSegment[] segments, Generation generation, boolean mayWait) {
+        this.mayWait = mayWait;
         this.segments = segments;
         this.generation = generation;
     }
@@ -64,7 +69,11 @@ final class ValueLocator {
         }
         RevisionKey.write(searchKey, main, sub);
         Bucket pairs = generation.bucket(SchemaBucket.KEY);
-        if (!pairs.get(searchKey, view, usedPages)) {
+        boolean isFound =
+                mayWait
+                        ? pairs.get(searchKey, view, usedPages)
+                        : pairs.getIfCached(searchKey, view, usedPages);
+        if (!isFound) {
             // Search again, and check every page on the path. If a damaged page hides the pair,
             // that throws an error which names the page.
             var _ = pairs.cursor(usedPages).seek(searchKey);

@@ -142,7 +142,8 @@ public final class WriteView implements ReadView {
         requireOpen();
         return new RangeReader(
                 indexReader,
-                new ValueLocator(backend.revisions().segments(), backend.generation()));
+                new ValueLocator(
+                        backend.revisions().segments(), backend.generation(), /* mayWait= */ true));
     }
 
     /**

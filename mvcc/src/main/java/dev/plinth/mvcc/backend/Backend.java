@@ -525,6 +525,11 @@ public final class Backend implements AutoCloseable {
         committer.allowRest();
     }
 
+    /** See {@link Database#oldestPageLoad}. Any thread. */
+    public long oldestPageLoad() {
+        return database.oldestPageLoad();
+    }
+
     /** Frees the buffers that large flushes have allocated and kept for reuse. Any thread. */
     public void shrinkBuffers() {
         database.shrinkBuffers();

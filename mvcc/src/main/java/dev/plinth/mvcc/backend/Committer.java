@@ -55,7 +55,7 @@ public final class Committer {
      * When the results of verifying checksums last expired, in units of {@link
      * #CHECKSUM_EXPIRY_NANOS}.
      */
-    private long lastExpiryPeriod;
+    private final AtomicLong lastExpiryPeriod = new AtomicLong();
 
     /** Bytes flushed since the last checkpoint. */
     private final AtomicLong flushedBytes = new AtomicLong();
@@ -158,12 +158,20 @@ public final class Committer {
         return doFlushes(nowNanos) + doCheckpoints(nowNanos) + doWriteBehind();
     }
 
-    /** Does a flush if one is due. Returns the number of flushed operations. */
-    public int doFlushes(long nowNanos) {
-        if (nowNanos / CHECKSUM_EXPIRY_NANOS != lastExpiryPeriod) {
-            lastExpiryPeriod = nowNanos / CHECKSUM_EXPIRY_NANOS;
+    /**
+     * Makes readers check each page again, once per second. {@link #doFlushes} does this too, but
+     * its thread may be waiting for the disk. Any thread.
+     */
+    public void expireChecksIfDue(long nowNanos) {
+        long period = nowNanos / CHECKSUM_EXPIRY_NANOS;
+        if (lastExpiryPeriod.get() != period && lastExpiryPeriod.getAndSet(period) != period) {
             backend.flusher().expireVerifications();
         }
+    }
+
+    /** Does a flush if one is due. Returns the number of flushed operations. */
+    public int doFlushes(long nowNanos) {
+        expireChecksIfDue(nowNanos);
         if (!hasFlushIntervalBegun) {
             hasFlushIntervalBegun = true;
             flushIntervalStartNanos = nowNanos;

@@ -152,6 +152,13 @@ final class PeriodicTasks {
         timers.addSleepLimit(() -> storage.lessor().idleNanos(clock.monotonicNanos()));
         timers.every(500 * MILLI, services.memory().quotas()::refresh);
         timers.every(SECOND, auth.tokens()::removeExpired);
+        timers.every(
+                SECOND,
+                () ->
+                        storage.backend()
+                                .get()
+                                .committer()
+                                .expireChecksIfDue(clock.monotonicNanos()));
         AutoCompaction compaction = autoCompaction(local);
         if (compaction != null) {
             timers.every(compaction.intervalNanos(), compaction::compactIfDue);

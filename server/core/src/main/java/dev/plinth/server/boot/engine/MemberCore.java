@@ -27,6 +27,7 @@ import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.consensus.ApplyLoop;
 import dev.plinth.server.replication.consensus.Consensus;
+import dev.plinth.server.replication.consensus.DatabaseReads;
 import dev.plinth.server.replication.consensus.LogTruncator;
 import dev.plinth.server.replication.consensus.TieredStorage;
 import dev.plinth.server.replication.hashes.SuspectSnapshotGuard;
@@ -158,7 +159,8 @@ public record MemberCore(
                                 clock,
                                 context.metrics()),
                         installer,
-                        storageVersion::current);
+                        storageVersion::current,
+                        DatabaseReads.of(engine.store(), backend));
         MemberHooks hooks =
                 new MemberHooks(
                         engine,

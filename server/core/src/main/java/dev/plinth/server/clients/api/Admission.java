@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.api;
 
+import dev.plinth.pagestore.error.NotCachedException;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.context.ServiceContext;
@@ -21,7 +22,7 @@ import java.util.concurrent.RejectedExecutionException;
  * {@link AdmissionWaits} return false, and make {@link #proceed} run again when the wait is over.
  * The steps begin on the call's event loop. After a wait, they may continue on another thread. That
  * is often a thread of the <em>read pool</em>, which does the work that is too long for an event
- * loop.
+ * loop, or needs a page that is not in memory.
  */
 final class Admission {
     /**
@@ -143,9 +144,11 @@ final class Admission {
 
     /** Takes a call through its remaining steps, and then carries it out. */
     void proceed(KvCall call) {
+        int step = call.nextStep;
         try {
-            while (call.nextStep < STEPS.size()) {
-                if (!passOrWait(STEPS.get(call.nextStep++), call)) {
+            for (; step < STEPS.size(); step = call.nextStep) {
+                call.nextStep++;
+                if (!passOrWait(STEPS.get(step), call)) {
                     return;
                 }
             }
@@ -154,6 +157,10 @@ final class Admission {
             } else {
                 propose(call);
             }
+        } catch (NotCachedException _) {
+            call.nextStep = step;
+            call.isOnReadPool = true;
+            resume(call);
         } catch (RefusedException | RuntimeException | Error fault) {
             call.failWith(fault);
         }

@@ -175,7 +175,7 @@ final class AdmissionChecks {
      */
     void checkOldMembers(KvCall call) throws RefusedException {
         if (!call.isRead() && oldMembers.appliesTo(call)) {
-            oldMembers.check((TxnRequest) call.message(), call.caller, call);
+            oldMembers.check((TxnRequest) call.message(), call);
         }
     }
 
@@ -190,7 +190,7 @@ final class AdmissionChecks {
         // The view and the usage counts must belong to the same revision. If they do not, skip this
         // early check.
         long countedRevision = store.quotas().settledRevision();
-        try (ReadView view = store.read()) {
+        try (ReadView view = call.viewOf(store)) {
             if (view.revision() == countedRevision && call.message() instanceof PutRequest put) {
                 rights.check(put, call.caller);
                 prefixQuotas.check(put, view);

@@ -293,7 +293,7 @@ final class AdmissionWaits {
             catchUp(call, Step.TURN);
             return false;
         }
-        try (ReadView view = store.read()) {
+        try (ReadView view = call.viewOf(store)) {
             long bytes =
                     switch (call.message()) {
                         case PutRequest put -> sizes.responseBytes(put, view);

@@ -6,6 +6,8 @@ import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.mvcc.ReadView;
 import dev.plinth.server.clients.activity.LazilyDecodedRequest;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.ExemptRequests;
@@ -401,6 +403,14 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
     @Override
     public int bytes() {
         return length;
+    }
+
+    /**
+     * Opens a view for a step of this call. Only the read pool may wait for the disk. Elsewhere,
+     * the view throws instead, and {@link Admission} repeats the step on that pool.
+     */
+    ReadView viewOf(KeyValueStore store) {
+        return isOnReadPool ? store.read() : store.readCached();
     }
 
     boolean isRead() {

@@ -6,10 +6,8 @@ import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.server.clients.call.MemberState;
 import dev.plinth.server.replication.member.LocalMember;
-import dev.plinth.server.state.apply.CancellationCheck;
 import dev.plinth.server.state.apply.TxnExecutor;
 import dev.plinth.server.state.auth.AuthStore;
-import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.auth.RequestRights;
 import dev.plinth.server.state.cluster.Versions;
 import dev.plinth.server.state.result.RefusedException;
@@ -78,11 +76,10 @@ final class OldMemberCheck {
     /**
      * Throws if the caller lacks a permission, or the transaction would fail on the present state.
      */
-    void check(TxnRequest request, Caller caller, CancellationCheck cancellation)
-            throws RefusedException {
-        rights.check(request, caller);
-        try (ReadView view = store.read()) {
-            executor.check(request, view, cancellation);
+    void check(TxnRequest request, KvCall call) throws RefusedException {
+        rights.check(request, call.caller);
+        try (ReadView view = call.viewOf(store)) {
+            executor.check(request, view, call);
         }
     }
 }

@@ -7,7 +7,6 @@ import dev.plinth.mvcc.RangeQuery;
 import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
 import dev.plinth.mvcc.error.MvccException;
-import dev.plinth.server.clients.call.UnaryCall;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.state.apply.RangeBody;
 import dev.plinth.server.state.apply.RangeQueries;
@@ -36,7 +35,7 @@ final class RangeRead {
     private final RangeRequest request;
     private final RangeQuery query;
     private final Caller caller;
-    private final UnaryCall call;
+    private final KvCall call;
     private final Runnable retry;
     private final long startNanos;
 
@@ -47,7 +46,7 @@ final class RangeRead {
             ServiceContext context,
             RangeRequest request,
             Caller caller,
-            UnaryCall call,
+            KvCall call,
             Runnable retry) {
         this.context = context;
         this.store = context.state().store();
@@ -94,7 +93,7 @@ final class RangeRead {
     private boolean tryRead() throws RefusedException {
         long currentRevision;
         HeldRevision held;
-        try (ReadView view = store.read()) {
+        try (ReadView view = call.viewOf(store)) {
             long keysInMemory = ResponseSizes.heldKeys(query, view);
             // Read at once if only a few keys must be in memory at a time, or if the request has a
             // custom sort order and no filter. Otherwise, measure the range first.

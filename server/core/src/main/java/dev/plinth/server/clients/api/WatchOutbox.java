@@ -3,6 +3,7 @@ package dev.plinth.server.clients.api;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.mvcc.KeyValueStore;
 import dev.plinth.mvcc.watch.WatchEvents;
+import dev.plinth.pagestore.error.NotCachedException;
 import dev.plinth.server.clients.budget.ConnectionBacklog;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
@@ -41,7 +42,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A task sends messages while the call accepts them. Only one such task runs at a time, so
  * messages are sent in order. It runs on the connection's event loop, which has to write them
  * anyway. Bulk work goes to a thread pool, the <em>delivery pool</em>, so that it does not hold up
- * the loop's other calls. There, the streams take turns.
+ * the loop's other calls. There, the streams take turns. Only that pool reads previous pairs from
+ * the disk.
  *
  * <p>{@link WatchSender} builds the responses with events. The store's {@link WatchLimiter} limits
  * what the client has not read.
@@ -123,7 +125,7 @@ final class WatchOutbox {
     private final Executor loop;
     private final DeliveryJob poolJob;
     private final Runnable loopTask = this::runOnLoop;
-    private final Runnable poolTask = this::run;
+    private final Runnable poolTask = this::runOnPool;
     private final Runnable onRoom;
     private final Consumer<Status> abort;
     private final MemoryBudget memory;
@@ -390,16 +392,20 @@ final class WatchOutbox {
 
     private void runOnLoop() {
         allowedBytes = LOOP_BYTES_MAX;
-        run();
+        run(/* isOnPool= */ false);
+    }
+
+    private void runOnPool() {
+        run(/* isOnPool= */ true);
     }
 
     /** Sends until a whole pass is over without another {@link #wake}. */
-    private void run() {
+    private void run(boolean isOnPool) {
         int seen;
         do {
             seen = wakeUps.get();
             try {
-                sendWhileReady();
+                sendWhileReady(isOnPool);
                 poolJob.endTurn(/* isMeasured= */ true);
                 if (allowedBytes < 0) {
                     // The allowed bytes are used up, so continue in a new turn on the pool. The
@@ -426,7 +432,7 @@ final class WatchOutbox {
         }
     }
 
-    private void sendWhileReady() {
+    private void sendWhileReady(boolean isOnPool) {
         while (!isClosed && !call.isCancelled()) {
             sender.releaseWhatIsRead();
             Message next;
@@ -440,6 +446,10 @@ final class WatchOutbox {
                     return;
                 }
                 allowedBytes -= cost(messages.peek());
+                if (!isOnPool && messages.peek() instanceof Rest) {
+                    // A part cannot be taken back once its pairs turn out to be on the disk.
+                    allowedBytes = -1;
+                }
                 if (allowedBytes < 0) {
                     return;
                 }
@@ -461,8 +471,9 @@ final class WatchOutbox {
                     times.recordSend(kind, /* events= */ 0, begunNanos);
                     responseSent();
                 }
-                case Events events -> send(events, /* part= */ null, begunNanos);
-                case Rest(Events events, WatchPart part) -> send(events, part, begunNanos);
+                case Events events -> send(events, /* part= */ null, isOnPool, begunNanos);
+                case Rest(Events events, WatchPart part) ->
+                        send(events, part, isOnPool, begunNanos);
             }
         }
     }
@@ -500,16 +511,19 @@ final class WatchOutbox {
     }
 
     /** Sends a message or a part of it, and puts back what is left. */
-    private void send(Events message, @Nullable WatchPart part, long begunNanos) {
+    private void send(Events message, @Nullable WatchPart part, boolean isOnPool, long begunNanos) {
         boolean isPutBack = false;
         try {
             if (!message.options().hasEnded) {
                 WatchPart next =
                         part == null
-                                ? sender.sendIfShort(message, begunNanos)
+                                ? sender.sendIfShort(message, /* mayWait= */ isOnPool, begunNanos)
                                 : sender.sendPart(message, part, begunNanos);
                 isPutBack = next != null && putBack(new Rest(message, next));
             }
+        } catch (NotCachedException _) {
+            isPutBack = putBack(message);
+            allowedBytes = -1; // which moves this task to the pool
         } finally {
             if (!isPutBack) {
                 limiter.dequeued(message.bytes(), message.grant());
@@ -518,9 +532,9 @@ final class WatchOutbox {
         }
     }
 
-    private boolean putBack(Rest rest) {
+    private boolean putBack(Message message) {
         synchronized (messages) {
-            return !isDiscarded && messages.offerFirst(rest);
+            return !isDiscarded && messages.offerFirst(message);
         }
     }
 }

@@ -2,7 +2,9 @@ package dev.plinth.server.clients.api;
 
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.mvcc.KeyValueStore;
+import dev.plinth.mvcc.watch.PreviousPairs;
 import dev.plinth.mvcc.watch.WatchEvents;
+import dev.plinth.pagestore.error.NotCachedException;
 import dev.plinth.server.clients.api.WatchOutbox.Events;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.WatchResponseMemory;
@@ -32,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * how to recover from that, while Go's client hides the reason of any other cancellation.
  *
  * <p>Only the outbox's sending task may call the methods, unless a method says otherwise. Nothing
- * here blocks.
+ * here blocks, except on the disk.
  */
 final class WatchSender {
     /**
@@ -139,8 +141,11 @@ final class WatchSender {
     /**
      * Sends the events at once and returns null, unless their previous pairs are too long. Then it
      * sends nothing, and returns the first part for {@link #sendPart}.
+     *
+     * @throws NotCachedException if a previous pair is not in memory, and the thread may not wait
+     *     for the disk. Nothing was sent then
      */
-    @Nullable WatchPart sendIfShort(Events message, long begunNanos) {
+    @Nullable WatchPart sendIfShort(Events message, boolean mayWait, long begunNanos) {
         WatchEvents events = message.events();
         WatchBody whole;
         if (message.options().wantsPrevKv) {
@@ -150,9 +155,10 @@ final class WatchSender {
             int usualAllowance =
                     Math.clamp(proportionalBytes, PREV_KV_ALLOWANCE_MIN, PREV_KV_ALLOWANCE_MAX);
             int allowance = limiter.prevKvBytesMax(events, usualAllowance);
-            List<byte[]> encoded = events.encodedWithPrevious(store, allowance);
+            PreviousPairs pairs = mayWait ? store : store.cachedPreviousPairs();
+            List<byte[]> encoded = events.encodedWithPrevious(pairs, allowance);
             if (encoded == null) {
-                return partOf(message, /* from= */ 0);
+                return partOf(message, /* from= */ 0, pairs);
             }
             whole = WatchBody.of(message.watchId(), /* fragment= */ false, encoded);
         } else {
@@ -164,14 +170,14 @@ final class WatchSender {
         return null;
     }
 
-    private WatchPart partOf(Events message, int from) {
+    private WatchPart partOf(Events message, int from, PreviousPairs pairs) {
         boolean fragments = message.options().allowsFragments;
-        return WatchPart.of(message.events(), from, fragments, messageBytesMax, store);
+        return WatchPart.of(message.events(), from, fragments, messageBytesMax, pairs);
     }
 
     /**
      * Sends a part if it has its memory. Returns the part that is next: the same one if it has to
-     * wait, and null if none is left.
+     * wait, and null if none is left. This may wait for the disk.
      */
     @Nullable WatchPart sendPart(Events message, WatchPart part, long begunNanos) {
         if (!part.fitsMessage()) {
@@ -203,7 +209,7 @@ final class WatchSender {
         List<byte[]> encoded = part.read(message.events(), store);
         sendFragment(message, hasMore && message.options().allowsFragments, encoded);
         times.recordSend(WatchSendTimes.Kind.EVENTS, encoded.size(), begunNanos);
-        return hasMore ? partOf(message, part.to()) : null;
+        return hasMore ? partOf(message, part.to(), store) : null;
     }
 
     /**

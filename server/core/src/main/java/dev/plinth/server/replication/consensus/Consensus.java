@@ -108,7 +108,8 @@ public final class Consensus implements AutoCloseable {
             EntryLog log,
             LogTruncator.SnapshotFiles snapshotFiles,
             SnapshotInstaller installer,
-            Supplier<@Nullable StorageVersion> storageVersion) {}
+            Supplier<@Nullable StorageVersion> storageVersion,
+            DatabaseReads reads) {}
 
     /** Events in the life of the member. Each is called on the loop that notices it. */
     public interface Hooks {
@@ -269,7 +270,9 @@ public final class Consensus implements AutoCloseable {
         // If snapshots must be taken after an exact number of entries, any entry may force a
         // checkpoint. Then only the apply loop's own thread may apply entries.
         InlineApplyLimits inlineLimits =
-                settings.truncation().forcesCheckpoints() ? null : new InlineApplyLimits(clock);
+                settings.truncation().forcesCheckpoints()
+                        ? null
+                        : new InlineApplyLimits(clock, parts.reads(), waiters::isWaiting);
         applyLoop =
                 new ApplyLoop(
                         parts.backend(),
@@ -301,6 +304,7 @@ public final class Consensus implements AutoCloseable {
                         node,
                         wal,
                         backlog,
+                        new HungReads(parts.reads(), settings.electionTicks(), log),
                         settings.tickNanos(),
                         settings.electionTicks(),
                         this::unstoredBytesMax);
@@ -433,6 +437,7 @@ public final class Consensus implements AutoCloseable {
                 || memberChanges.hasWaiters()
                 || removalShutdown.knowsOfRemoval()
                 || disk.status().isStalled()
+                || disk.status().isBlocked()
                 || waiters.size() > 0;
     }
 

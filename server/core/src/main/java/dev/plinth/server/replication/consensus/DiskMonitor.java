@@ -13,7 +13,8 @@ import java.util.function.LongSupplier;
  *   <li>The disk is <em>slow</em> for a while after any long write. The leader then sends this
  *       member what it needs to apply entries without its disk.
  *   <li>It <em>stalls</em> while an entry has been waiting for it for an election timeout.
- *   <li>The member is <em>blocked</em> while its disk stalls, and it cannot go on without it.
+ *   <li>The member is <em>blocked</em> while its disk stalls, and it cannot go on without it. It is
+ *       also blocked while a read hangs, and it does not apply what is committed.
  * </ul>
  *
  * <p>It counts ticks and not time, so a pause of the process is no stall. Only for the raft loop,
@@ -38,6 +39,7 @@ final class DiskMonitor {
     private final RawNode node;
     private final WalWriter wal;
     private final ApplyBacklog backlog;
+    private final HungReads reads;
     private final long tickNanos;
     private final LongSupplier unstoredBytesMax;
 
@@ -71,12 +73,14 @@ final class DiskMonitor {
             RawNode node,
             WalWriter wal,
             ApplyBacklog backlog,
+            HungReads reads,
             long tickNanos,
             int electionTicks,
             LongSupplier unstoredBytesMax) {
         this.node = node;
         this.wal = wal;
         this.backlog = backlog;
+        this.reads = reads;
         this.tickNanos = tickNanos;
         this.unstoredBytesMax = unstoredBytesMax;
         this.lastIndexes = new long[electionTicks];
@@ -97,7 +101,8 @@ final class DiskMonitor {
         return Math.max(leaderCommit, node.committedIndex());
     }
 
-    void tick() {
+    void tick(boolean isLeader) {
+        reads.tick(isLeader);
         if (wal.isInstallingSnapshot()) {
             // The entries wait for the snapshot, and that is no fault of the disk.
             Arrays.fill(lastIndexes, 0);
@@ -115,7 +120,9 @@ final class DiskMonitor {
         long bytesMax = unstoredBytesMax.getAsLong();
         long bytes = isStalled() ? backlog.committedUnstoredBytes() : 0;
         isNearBound = bytes > 0 && bytes >= bytesMax - bytesMax / RESERVE_DIVISOR;
-        if (isStalled() || status.isStalled() || status.unstoredBytesMax() != bytesMax) {
+        boolean isSick = isStalled() || reads.isHanging();
+        boolean wasSick = status.isStalled() || status.isBlocked();
+        if (isSick || wasSick || status.unstoredBytesMax() != bytesMax) {
             boolean isBlocked = bytesMax > 0 && cannotGoOn();
             status =
                     new DiskStatus(
@@ -169,11 +176,22 @@ final class DiskMonitor {
     }
 
     private boolean cannotGoOn() {
+        if (reads.isHanging() && hasOverdueCommit()) {
+            return true;
+        }
         return isStalled()
                 && (isNearBound
                         || hasOverdueCommit()
                         || !node.output().canApplyUnstored()
                         || node.isTransferringLeadership());
+    }
+
+    /**
+     * Whether this member must hand over because a read hangs. Any entry may be the first to need
+     * the disk, and a member whose writes work loses nothing by following.
+     */
+    boolean mustHandOverForRead() {
+        return reads.isHandoverDue() && !isStalled();
     }
 
     /**

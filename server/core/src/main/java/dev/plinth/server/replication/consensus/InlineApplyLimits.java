@@ -4,12 +4,14 @@ import dev.plinth.raft.Entry;
 import dev.plinth.raft.EntryType;
 import dev.plinth.walio.io.Clock;
 import java.util.List;
+import java.util.function.LongPredicate;
 
 /**
  * Decides which entries a socket's thread may apply itself, in place of the apply loop's thread.
  * That is an <i>inline turn</i>. During it, the socket thread's clients and raft's heartbeats wait.
  * So the thread applies only a few {@link SmallWrites}, and spends only a tenth of its time on
- * them. A high load or a slow turn thus moves the work back to the apply loop's thread.
+ * them. A high load or a slow turn thus moves the work back to the apply loop's thread. So does an
+ * entry that may need a page which is not in memory.
  */
 final class InlineApplyLimits {
     static final int ENTRIES_MAX = 4;
@@ -25,6 +27,8 @@ final class InlineApplyLimits {
 
     private final SmallWrites writes = new SmallWrites();
     private final Clock clock;
+    private final DatabaseReads reads;
+    private final LongPredicate isAwaited;
 
     /**
      * When the thread will be within its share of time again. Each inline turn moves this forward
@@ -34,7 +38,12 @@ final class InlineApplyLimits {
 
     private long admittedNanos;
 
-    InlineApplyLimits(Clock clock) {
+    /**
+     * @param isAwaited whether a client of this member waits for the request with this ID
+     */
+    InlineApplyLimits(Clock clock, DatabaseReads reads, LongPredicate isAwaited) {
+        this.reads = reads;
+        this.isAwaited = isAwaited;
         this.clock = clock;
         this.withinShareAtNanos = clock.monotonicNanos();
     }
@@ -51,9 +60,24 @@ final class InlineApplyLimits {
             admits =
                     entry.type() == EntryType.NORMAL
                             && writes.isSmall(
-                                    entry.dataArray(), entry.dataOffset(), entry.dataLength());
+                                    entry.dataArray(), entry.dataOffset(), entry.dataLength())
+                            && hasPairsInMemory(entry);
         }
         return admits;
+    }
+
+    /** Looks up each stored pair that the entry may read. {@link #writes} has just scanned it. */
+    private boolean hasPairsInMemory(Entry entry) {
+        boolean hasQuotas = reads.hasPrefixQuotas();
+        for (int i = 0; i < writes.keyCount(); i++) {
+            boolean mayBeRead =
+                    (hasQuotas && writes.changesKey(i))
+                            || (writes.returnsPair(i) && isAwaited.test(writes.requestId()));
+            if (mayBeRead && !reads.isCached(writes.key(i, entry.dataArray()))) {
+                return false;
+            }
+        }
+        return true;
     }
 
     /** Charges the time since the entries were admitted. */

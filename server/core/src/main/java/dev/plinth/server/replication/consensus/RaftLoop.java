@@ -165,6 +165,7 @@ public final class RaftLoop implements Agent {
         this.stalledDiskHandover =
                 new StalledDiskHandover(
                         disk::mustHandOver,
+                        disk::mustHandOverForRead,
                         () -> Math.max(wal.writingNanos(), disk.status().stalledNanos()),
                         quiescence::isCold,
                         log);
@@ -470,7 +471,7 @@ public final class RaftLoop implements Agent {
             node.tick();
         }
         output.tick();
-        disk.tick();
+        disk.tick(status().isLeader());
         stalledDiskHandover.tick(node);
         blockedCalls.tick();
         publisher.publishProgress();

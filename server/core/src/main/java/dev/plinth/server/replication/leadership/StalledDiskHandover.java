@@ -24,6 +24,9 @@ import java.util.function.LongSupplier;
  * proves that the voter's disk works. If there is no such voter, for example because all disks
  * hang, nothing happens.
  *
+ * <p>A leader whose reads hang has stored everything, so its successor needs only the committed
+ * entries.
+ *
  * <p>A failed transfer is retried. raft aborts a transfer after an election timeout, and knows by
  * then whether the target is dead.
  *
@@ -31,6 +34,7 @@ import java.util.function.LongSupplier;
  */
 public final class StalledDiskHandover {
     private final BooleanSupplier isDue;
+    private final BooleanSupplier isDueForRead;
     private final LongSupplier stalledNanos;
     private final LongPredicate isCold;
     private final Log log;
@@ -40,20 +44,27 @@ public final class StalledDiskHandover {
 
     /**
      * @param isDue whether a leader must hand over
+     * @param isDueForRead whether it must because a read hangs, while writes work
      * @param stalledNanos for how long the disk has been stalling
      * @param isCold whether a member's process is still warming up
      */
     public StalledDiskHandover(
-            BooleanSupplier isDue, LongSupplier stalledNanos, LongPredicate isCold, Log log) {
+            BooleanSupplier isDue,
+            BooleanSupplier isDueForRead,
+            LongSupplier stalledNanos,
+            LongPredicate isCold,
+            Log log) {
         this.isCold = isCold;
         this.isDue = isDue;
+        this.isDueForRead = isDueForRead;
         this.stalledNanos = stalledNanos;
         this.log = log;
     }
 
     /** Begins a transfer if this member leads, must hand over, and no transfer is running. */
     public void tick(RawNode node) {
-        if (!isDue.getAsBoolean()) {
+        boolean writeHangs = isDue.getAsBoolean();
+        if (!writeHangs && !isDueForRead.getAsBoolean()) {
             isRetry = false;
             return;
         }
@@ -68,9 +79,8 @@ public final class StalledDiskHandover {
         }
         // If no voter has responded since the last quorum check, the next tick tries again.
         LongPredicate responds = id -> hasResponded(status, id);
-        // The successor must have the first entry that this member has not stored.
-        long firstUnstored = own.match() + 1;
-        OptionalLong best = SuccessorRanking.best(status, firstUnstored, responds);
+        long required = writeHangs ? own.match() + 1 : node.committedIndex();
+        OptionalLong best = SuccessorRanking.best(status, required, responds);
         if (best.isPresent()) {
             // The first attempt prefers a voter that has finished its warm-up. That voter's disk
             // may have stalled since, so a retry chooses only by the length of the logs.
@@ -78,19 +88,30 @@ public final class StalledDiskHandover {
                     isRetry
                             ? best.getAsLong()
                             : SuccessorRanking.preferWarm(
-                                    status, best.getAsLong(), firstUnstored, isCold, responds);
+                                    status, best.getAsLong(), required, isCold, responds);
             isRetry = true;
-            log.warn(
-                    "a write to the log hangs; transferring leadership to a member that has stored"
-                            + " more",
-                    "running-for",
-                    GoDuration.format(stalledNanos.getAsLong()),
-                    "transferee-member-id",
-                    MemberIds.text(successor),
-                    "remedy",
-                    "check the kernel log for disk errors; replace the member if they continue");
+            logTransfer(successor, writeHangs);
             node.transferLeader(successor);
         }
+    }
+
+    private void logTransfer(long successor, boolean writeHangs) {
+        if (!writeHangs) {
+            log.warn(
+                    "a read from the database file hangs; transferring leadership",
+                    "transferee-member-id",
+                    MemberIds.text(successor));
+            return;
+        }
+        log.warn(
+                "a write to the log hangs; transferring leadership to a member that has stored"
+                        + " more",
+                "running-for",
+                GoDuration.format(stalledNanos.getAsLong()),
+                "transferee-member-id",
+                MemberIds.text(successor),
+                "remedy",
+                "check the kernel log for disk errors; replace the member if they continue");
     }
 
     private static boolean hasResponded(Status status, long id) {

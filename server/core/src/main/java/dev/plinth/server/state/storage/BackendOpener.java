@@ -99,6 +99,7 @@ public final class BackendOpener {
         // The file may use half of the memory as page cache. The other half is for the heap, the
         // key index and other programs.
         database.limitCache(() -> options.memoryBytes().getAsLong() / 2);
+        database.loadPagesOutsideJava();
         // etcd makes the checksums void with its first commit, and its snapshots have none.
         boolean mayBeFromEtcd = !database.hasFoundChecksums();
         // Only keyspaces have an elastic log, whose segment size follows the load.

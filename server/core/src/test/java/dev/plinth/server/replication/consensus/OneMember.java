@@ -24,6 +24,7 @@ import dev.plinth.server.state.cluster.Membership;
 import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
+import dev.plinth.server.testing.FakeDatabaseReads;
 import dev.plinth.server.testing.QuietLog;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.LinuxDisk;
@@ -128,6 +129,7 @@ public final class OneMember implements AutoCloseable {
     final Consensus consensus;
     private final CallerRunsAgent wal;
     private final CallerRunsAgent apply;
+    final FakeDatabaseReads reads = new FakeDatabaseReads();
     final List<Long> appliedIds = new ArrayList<>();
     final List<Snapshot> snapshotFiles = new ArrayList<>();
     int termsBegun;
@@ -218,7 +220,8 @@ public final class OneMember implements AutoCloseable {
                                     log,
                                     snapshotFiles::add,
                                     this::install,
-                                    () -> null),
+                                    () -> null,
+                                    reads),
                             hooks(),
                             new Consensus.Environment(clock, new Random(index + 1), quiet));
         } catch (RaftException e) {

@@ -13,8 +13,13 @@ import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RequestHeader;
 import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.mvcc.quota.NamespaceQuotas;
+import dev.plinth.raft.Entry;
+import dev.plinth.server.testing.FakeDatabaseReads;
 import java.util.Arrays;
 import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
 final class SmallWritesTest {
@@ -101,6 +106,81 @@ final class SmallWritesTest {
         byte[] whole = InternalRaftRequest.newBuilder().setTxn(update()).build().toByteArray();
         for (int length = 0; length < whole.length; length++) {
             assertThat(writes.isSmall(Arrays.copyOf(whole, length), 0, length)).isFalse();
+        }
+    }
+
+    /** A socket's thread applies no entry that could wait for the disk. */
+    @Nested
+    final class OnASocketThread {
+        private static final long AWAITED = -7;
+        private static final long FOREIGN = 8;
+
+        private final FakeDatabaseReads reads = new FakeDatabaseReads();
+        private final InlineApplyLimits limits =
+                new InlineApplyLimits(new OneMember.ManualClock(), reads, id -> id == AWAITED);
+
+        @BeforeEach
+        void evict() {
+            reads.keysOnDisk.add("cold");
+        }
+
+        private static InternalRaftRequest.Builder putOf(String key, boolean prevKv) {
+            return InternalRaftRequest.newBuilder()
+                    .setPut(PutRequest.newBuilder().setKey(bytes(key)).setPrevKv(prevKv));
+        }
+
+        private static InternalRaftRequest.Builder delete(String key, boolean prevKv) {
+            return InternalRaftRequest.newBuilder()
+                    .setDeleteRange(
+                            DeleteRangeRequest.newBuilder().setKey(bytes(key)).setPrevKv(prevKv));
+        }
+
+        private static InternalRaftRequest.Builder putOrGet(String key, long revision) {
+            var get = RangeRequest.newBuilder().setKey(bytes(key)).setRevision(revision);
+            return InternalRaftRequest.newBuilder()
+                    .setTxn(
+                            TxnRequest.newBuilder()
+                                    .addSuccess(
+                                            RequestOp.newBuilder()
+                                                    .setRequestPut(putOf("other", false).getPut()))
+                                    .addFailure(RequestOp.newBuilder().setRequestRange(get)));
+        }
+
+        private static List<InternalRaftRequest.Builder> writesThatReturn(String key) {
+            return List.of(putOf(key, true), delete(key, true), putOrGet(key, /* revision= */ 0));
+        }
+
+        private static ByteString bytes(String text) {
+            return ByteString.copyFromUtf8(text);
+        }
+
+        private boolean admits(InternalRaftRequest.Builder request, long id) {
+            byte[] data =
+                    request.setHeader(RequestHeader.newBuilder().setID(id)).build().toByteArray();
+            return limits.admits(List.of(Entry.proposal(data)));
+        }
+
+        @Test
+        void responseNeedsItsPairsInMemoryOnlyWhereTheClientWaits() {
+            assertThat(writesThatReturn("cold")).noneMatch(write -> admits(write, AWAITED));
+            assertThat(writesThatReturn("cold")).allMatch(write -> admits(write, FOREIGN));
+            assertThat(writesThatReturn("warm")).allMatch(write -> admits(write, AWAITED));
+        }
+
+        @Test
+        void replacedPairsMustBeInMemoryOnlyWithPrefixQuotas() {
+            var writes = List.of(putOf("cold", false), delete("cold", false));
+            assertThat(writes).allMatch(write -> admits(write, AWAITED));
+
+            reads.hasPrefixQuotas = true;
+            assertThat(writes).noneMatch(write -> admits(write, FOREIGN));
+            assertThat(admits(putOf("warm", false), FOREIGN)).isTrue();
+        }
+
+        @Test
+        void writesThatReadOtherPairsAreNeverAdmitted() {
+            assertThat(admits(putOrGet("warm", /* revision= */ 3), AWAITED)).isFalse();
+            assertThat(admits(putOf(NamespaceQuotas.SPACE + "team", false), FOREIGN)).isFalse();
         }
     }
 }
