@@ -3,7 +3,10 @@ package dev.plinth.proxy;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.Message;
+import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.OpenCallCharge;
@@ -13,9 +16,11 @@ import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.clients.encoding.RequestItems;
 import dev.plinth.server.clients.policy.CallQuota;
 import dev.plinth.server.clients.policy.LargeCallQuota;
+import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.EncodableMessage;
 import dev.plinth.server.rpc.ServedMethod;
+import dev.plinth.server.state.apply.RequestValidator;
 import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Attributes;
 import io.grpc.Context;
@@ -67,6 +72,9 @@ final class ServerCallAdapter<Q, A> extends ServerCall<Q, A> {
      */
     private volatile boolean hasRefusedRequest;
 
+    /** Whether the request may change keys. */
+    private volatile boolean isWrite;
+
     private ServerCallAdapter(
             Call call,
             MethodDescriptor<Q, A> method,
@@ -91,9 +99,22 @@ final class ServerCallAdapter<Q, A> extends ServerCall<Q, A> {
     }
 
     private void refuseResponse(RefusedException reason) {
-        reader.refuse(reason);
+        // A member responds only to a write that it has applied. The budget's error would tell the
+        // client that it may repeat the write.
+        reader.refuse(
+                isWrite
+                        ? RefusedException.of(
+                                EtcdError.RESPONSE_DROPPED,
+                                "the request was applied, but the proxy has no memory for its response")
+                        : reason);
         // The call ends only when its client reads, but the member must stop sending now.
         var _ = context.cancel(Status.CANCELLED.asRuntimeException());
+    }
+
+    private static boolean writesKeys(Object request) {
+        return request instanceof PutRequest
+                || request instanceof DeleteRangeRequest
+                || (request instanceof TxnRequest txn && !RequestValidator.isReadOnly(txn));
     }
 
     /** Returns the methods of the services, in the form in which the transport serves them. */
@@ -161,6 +182,7 @@ final class ServerCallAdapter<Q, A> extends ServerCall<Q, A> {
                 refuse(refused);
                 return;
             }
+            isWrite = writesKeys(request);
             context.run(() -> listener.onMessage(request));
             if (!method.getType().clientSendsOneMessage()) {
                 // A stream charges what it keeps of its requests itself.
