@@ -359,6 +359,26 @@ class OwnershipTest {
     }
 
     @Test
+    void lostLabelsDoNotMakeAnEarlierClustersBackupTheLaterOnesPast() throws IOException {
+        site.target.objects.keySet().removeIf(name -> name.endsWith("/label"));
+        List<String> earlier = site.target.names("");
+        site.millis += HOUR;
+        Cluster later = site.new Cluster();
+        later.id = "d2";
+        later.origin = FOUNDED;
+        for (int i = 0; i < 20; i++) {
+            later.put("key", "later");
+        }
+        Member first = later.startLeader();
+        first.work();
+        site.target.objects.keySet().removeIf(name -> name.endsWith("/label"));
+        useShortRetention();
+        var _ = churn(later, first, "later");
+
+        assertThat(site.target.objects.keySet()).containsAll(earlier);
+    }
+
+    @Test
     void removalObjectsToWhatLooksLikeAMistake() throws IOException {
         String first = site.histories().getFirst();
         assertThat(new HistoryRemoval(site.archive(), first).objections(site.millis))

@@ -1,6 +1,7 @@
 package dev.plinth.server.backup.ownership;
 
 import dev.plinth.server.backup.archive.BackupHistory;
+import dev.plinth.server.backup.archive.Ids;
 import dev.plinth.server.backup.archive.Lineage;
 import dev.plinth.server.backup.archive.Moment;
 import dev.plinth.server.backup.archive.Segment;
@@ -44,7 +45,8 @@ public final class Succession {
         List<Segment> past = new ArrayList<>(List.of(last));
         for (int i = 0; i < past.size(); i++) {
             for (Segment other : List.copyOf(others)) {
-                if (isPredecessor(other, past.get(i))) {
+                if (isPredecessor(other, past.get(i))
+                        && !isUnrelated(other, past.get(i), ownerId)) {
                     others.remove(other);
                     past.add(other);
                 }
@@ -63,6 +65,17 @@ public final class Succession {
 
     private static boolean mayBeOf(Segment segment, String ownerId) {
         return segment.ownerId().isEmpty() || segment.ownerId().equals(ownerId);
+    }
+
+    /**
+     * Whether only the lack of labels links a segment to one from before its cluster had the ID.
+     * The later one has then lost its label, and the earlier one may be from a deleted keyspace.
+     */
+    private static boolean isUnrelated(Segment earlier, Segment later, String ownerId) {
+        return later.label() == null
+                && !ownerId.isEmpty()
+                && Ids.isOlder(earlier.name(), ownerId)
+                && !Ids.isOlder(later.name(), ownerId);
     }
 
     /** Whether the cluster of {@code later} has written {@code earlier}, and then left it. */
