@@ -365,7 +365,13 @@ final class WatchHandler implements Call.Handler {
                         finishRequest();
                     },
                     reason -> {
-                        queueCreateFailure(ErrorMapping.goClientText(reason));
+                        if (reason.error() == EtcdError.SENT_AWAY) {
+                            // Clients repeat no watch that is rejected, but resume a stream that
+                            // has ended.
+                            fail(EtcdError.SENT_AWAY.status());
+                        } else {
+                            queueCreateFailure(ErrorMapping.goClientText(reason));
+                        }
                         report(request, /* user= */ null, ErrorMapping.status(reason));
                         finishRequest();
                     });

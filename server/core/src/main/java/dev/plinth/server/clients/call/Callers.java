@@ -182,7 +182,9 @@ public final class Callers {
 
         @Override
         public void failed(RefusedException reason) {
-            refuse(EtcdError.INVALID_AUTH_TOKEN);
+            // A member that sends calls away has ended the wait early, and the token may be valid.
+            boolean isSentAway = reason.error() == EtcdError.SENT_AWAY;
+            refuse(isSentAway ? EtcdError.SENT_AWAY : EtcdError.INVALID_AUTH_TOKEN);
         }
 
         void refuse(EtcdError error) {

@@ -138,6 +138,17 @@ final class LateTokenTest {
         assertThat(call.requests).isEqualTo(2);
     }
 
+    /** After "invalid auth token", a client would log in again, or give up. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void blockedMemberSendsTheCallAwayAndDoesNotBlameItsToken(boolean isWatch) {
+        FakeCall call = sendLongKey(isWatch);
+        member.late.getFirst().failed(RefusedException.of(EtcdError.SENT_AWAY));
+        assertThat(call.sent).isZero();
+        assertThat(call.end().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
+        assertThat(call.end().getDescription()).isEqualTo("there is no connection available");
+    }
+
     @Test
     void watchOfAClientThatHasLeftIsNotCreated() {
         watch().cancel();
