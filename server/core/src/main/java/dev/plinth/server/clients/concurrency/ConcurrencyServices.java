@@ -7,6 +7,7 @@ import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.SimpleHandler;
 import dev.plinth.server.clients.call.SingleRequest;
 import dev.plinth.server.clients.encoding.EncodedResponse;
+import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.clients.local.LocalServices;
 import dev.plinth.server.clients.policy.CallQuota;
@@ -85,15 +86,22 @@ public record ConcurrencyServices(
         try {
             handler.run(request, contenders, receiver);
         } catch (StatusException | StatusRuntimeException e) {
-            // As in etcd, callers get the text of an error but not its code.
-            String text = Objects.requireNonNullElse(Status.fromThrowable(e).getDescription(), "");
             receiver.fail(
                     contenders.isCallerGone()
                             ? Status.CANCELLED.withDescription("context canceled")
-                            : Status.UNKNOWN.withDescription(text));
+                            : statusForCaller(Status.fromThrowable(e)));
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
             receiver.fail(Status.CANCELLED);
         }
+    }
+
+    /**
+     * As in etcd, callers get the text of an error but not its code. A call that is sent away keeps
+     * both, so that its client repeats it.
+     */
+    private static Status statusForCaller(Status inner) {
+        String text = Objects.requireNonNullElse(inner.getDescription(), "");
+        return ErrorMapping.isSentAway(inner) ? inner : Status.UNKNOWN.withDescription(text);
     }
 }

@@ -12,11 +12,13 @@ import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.TxnResponse;
+import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.locks.ContenderQueue;
 import dev.plinth.server.locks.WatchingStore;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads, changes and watches the keys of locks and elections for one call, with that caller's
@@ -131,6 +133,25 @@ final class ContenderStore extends WatchingStore<StatusException> {
                     !storedValue.equals(value));
         } finally {
             localCalls.isDetached = false;
+        }
+    }
+
+    /**
+     * Like {@link ContenderQueue#awaitTurn}, but goes on waiting while this member sends calls
+     * away. It could not delete the contender's key then, and that key would later have the lock
+     * without its client. Each attempt begins with a read, which such a member holds for a tick.
+     */
+    @Nullable RangeResponse awaitTurn(
+            ContenderQueue<StatusException> queue, ContenderQueue.Place place)
+            throws StatusException, InterruptedException {
+        while (true) {
+            try {
+                return queue.awaitTurn(place);
+            } catch (StatusException e) {
+                if (!ErrorMapping.isSentAway(e.getStatus())) {
+                    throw e;
+                }
+            }
         }
     }
 

@@ -68,7 +68,7 @@ final class ElectionService {
             throws StatusException, InterruptedException {
         Place place = candidate.place();
         try {
-            if (queue.awaitTurn(place) == null) {
+            if (candidates.awaitTurn(queue, place) == null) {
                 // Its lease has ended meanwhile, and someone else may lead.
                 throw ContenderStore.unknownError("election: session is expired");
             }

@@ -43,7 +43,7 @@ final class LockService {
         }
         RangeResponse ownKey;
         try {
-            ownKey = contenders.queue(request.getName()).awaitTurn(contender.place());
+            ownKey = contenders.awaitTurn(contenders.queue(request.getName()), contender.place());
         } catch (StatusException | StatusRuntimeException | InterruptedException e) {
             // Like etcd, this deletes the key even if another call with the same lease uses it.
             contenders.withdraw(() -> contenders.delete(key));

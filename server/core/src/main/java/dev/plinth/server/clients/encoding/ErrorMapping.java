@@ -59,7 +59,11 @@ public final class ErrorMapping {
      * connection.
      */
     public static boolean isFromService(Status status) {
-        return EtcdError.isServerText(status.getDescription())
-                || EtcdError.of(status.getDescription()) == EtcdError.SENT_AWAY;
+        return EtcdError.isServerText(status.getDescription()) || isSentAway(status);
+    }
+
+    /** Whether a member has sent a call away, so that its client tries another one. */
+    public static boolean isSentAway(Status status) {
+        return EtcdError.of(status.getDescription()) == EtcdError.SENT_AWAY;
     }
 }
