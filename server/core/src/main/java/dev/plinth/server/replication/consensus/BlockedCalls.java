@@ -14,7 +14,8 @@ import dev.plinth.server.state.result.RefusedException;
  *
  * <p>A call is only sent away if the others have committed an entry within the last election
  * timeout. Otherwise no member could serve it, and it waits here if there is room. An idle cluster
- * commits nothing either, so this class finds out with a probe.
+ * commits nothing either, so this class finds out with a probe. A member that is {@linkplain
+ * DiskMonitor#isLeftBehind left behind} cannot find out, and sends calls away.
  *
  * <p>Calls wait for the next tick, or for a few if ticks are short. So a Go client with only this
  * endpoint waits at least as long as the request timeout would let it. Only for the raft loop.
@@ -88,7 +89,7 @@ final class BlockedCalls {
         }
         // If the same writes stayed in a full queue, the others would use up their attempts at
         // once.
-        if (ticksSinceCommit < electionTicks || proposals.isFull()) {
+        if (ticksSinceCommit < electionTicks || disk.isLeftBehind() || proposals.isFull()) {
             if (ticks % ticksPerAttempt == 0) {
                 RefusedException reason = RefusedException.of(EtcdError.SENT_AWAY);
                 proposals.failAll(reason);

@@ -60,6 +60,11 @@ final class DiskMonitor {
     /** The highest commit index that was known {@link #STUCK_TICKS} ago. */
     private long overdueCommit;
 
+    private long lastHeartbeatTick;
+
+    /** In how many ticks of a stall a heartbeat has arrived since the last append. */
+    private long ticksWithOnlyHeartbeats;
+
     private long slowUntilTick;
     private long stalledTicks;
     private boolean isNearBound;
@@ -92,8 +97,27 @@ final class DiskMonitor {
         return status;
     }
 
-    void leaderHasCommitted(long index) {
-        leaderCommit = Math.max(leaderCommit, index);
+    void appendArrived(long commitIndex) {
+        leaderCommit = Math.max(leaderCommit, commitIndex);
+        ticksWithOnlyHeartbeats = 0;
+    }
+
+    void heartbeatArrived() {
+        if (lastHeartbeatTick != ticks) {
+            lastHeartbeatTick = ticks;
+            ticksWithOnlyHeartbeats = isStalled() ? ticksWithOnlyHeartbeats + 1 : 0;
+        }
+    }
+
+    /**
+     * Whether the leader is heard, but has stopped its appends to this stalled member. It does so
+     * when the member needs a snapshot, which may wait for the same disk. Heartbeats do not tell
+     * how far the others have committed.
+     */
+    boolean isLeftBehind() {
+        int electionTicks = lastIndexes.length;
+        return ticksWithOnlyHeartbeats >= electionTicks / 2
+                && ticks - lastHeartbeatTick < electionTicks;
     }
 
     /** The highest index that is known to be committed. This member's log may end before it. */

@@ -91,7 +91,9 @@ final class PeerInput implements MessageReceiver {
                 Message message = messages.get(i);
                 failover.onMessage(message);
                 if (message.type() == MessageType.APP) {
-                    disk.leaderHasCommitted(message.commit());
+                    disk.appendArrived(message.commit());
+                } else if (message.type() == MessageType.HEARTBEAT) {
+                    disk.heartbeatArrived();
                 }
                 if (message.type() == MessageType.PROP) {
                     queueProposal(message, receivedNanos);

@@ -62,6 +62,9 @@ final class MemberCluster implements AutoCloseable {
     final List<Sent> wire = new ArrayList<>();
     final List<RefusedException> refusals = new ArrayList<>();
 
+    /** The messages that never arrive. */
+    Predicate<Sent> isLost = _ -> false;
+
     /** The places of the members that are cold. */
     final Set<Integer> cold = new HashSet<>();
 
@@ -261,6 +264,7 @@ final class MemberCluster implements AutoCloseable {
 
     /** Delivers the matching messages from the wire in order, without running the receivers. */
     int deliver(Predicate<Sent> chosen) {
+        wire.removeIf(isLost);
         List<Sent> arriving = wire.stream().filter(chosen).toList();
         wire.removeAll(arriving);
         for (Sent sent : arriving) {

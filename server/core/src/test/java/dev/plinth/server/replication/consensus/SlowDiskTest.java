@@ -270,6 +270,26 @@ final class SlowDiskTest {
         assertThat(outcome.refusedWith()).isEqualTo(EtcdError.SENT_AWAY);
     }
 
+    /** A leader sends no appends, and so no commit index, while its snapshot is under way. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void callsAreSentAwayWithoutAppendsOnlyIfTheLeaderIsHeard(boolean isHeard) {
+        OneMember sick = stallDiskOf(/* isLeader= */ false, 3);
+        fillBound();
+        cluster.isLost =
+                sent ->
+                        sent.to() == sickPlace
+                                && (!isHeard || sent.message().type() == MessageType.APP);
+        cluster.pass(3 * SECOND);
+        Outcome outcome = sick.propose();
+        cluster.pass(3 * TICK_NANOS);
+        if (isHeard) {
+            assertThat(outcome.refusedWith()).isEqualTo(EtcdError.SENT_AWAY);
+        } else {
+            assertThat(outcome.isOpen()).isTrue();
+        }
+    }
+
     @Test
     void callsWaitIfTheOthersCannotCommitEither() {
         OneMember sick = stallDiskOf(/* isLeader= */ false, 3);
