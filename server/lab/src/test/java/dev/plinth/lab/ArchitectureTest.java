@@ -24,6 +24,7 @@ import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.watch.WatchEvent;
 import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.boot.engine.StorePolicy;
+import dev.plinth.server.clients.call.MainStoreCalls;
 import dev.plinth.server.clients.policy.CallQuota;
 import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.clients.policy.LargeCallQuota;
@@ -323,6 +324,7 @@ class ArchitectureTest {
                                         CallQuota.class,
                                         WatchLimiter.class,
                                         MainStorePolicy.class,
+                                        MainStoreCalls.class,
                                         LargeCallQuota.class)))
                 .should()
                 .resideInAPackage("dev.plinth.keyspaces.policy")

@@ -230,7 +230,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                                 addedStreams,
                                 /* methodDecorator= */ UnaryOperator.identity()));
         var _ = store.startTimers();
-        router.setMainStore(store.destination());
+        router.setMainStore(store.destination(), context.memory());
         mainServices.complete(store);
         beforeListening.run();
         listenOnOwnPorts(context.memory());

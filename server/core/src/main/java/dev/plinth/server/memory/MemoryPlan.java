@@ -8,7 +8,7 @@ package dev.plinth.server.memory;
  *  container = heap + process + network + backup + 2 x index
  *  heap      = own + write buffer + transaction + listing + log + forwarded proposals
  *              + shared + overcommit (+ the pools of keyspaces)
- *  shared    = settings + tokens + leases + watchers + requests
+ *  shared    = settings + tokens + leases + watchers + open calls + requests
  * </pre>
  *
  * <p>The <i>log</i> is the raft entries that are kept in memory, and a <i>tenant</i> is a keyspace.

@@ -34,7 +34,7 @@ public final class StoreQuotas {
         SETTINGS,
         /** Simple tokens of keyspaces. The main store has its own limit. */
         TOKENS,
-        /** Open calls. Limited only in keyspaces. */
+        /** Open calls of keyspaces. Those of the main store are a part of {@link #SHARED}. */
         CALLS
     }
 

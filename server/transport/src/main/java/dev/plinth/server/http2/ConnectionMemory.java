@@ -31,7 +31,21 @@ public final class ConnectionMemory {
         long bytes;
     }
 
+    /** A wider limit, against which the connections' memory counts too. Must not block. */
+    public interface Account {
+        Account NONE = new Account() {};
+
+        /** Reports that the connections hold more, or less if {@code bytes} is negative. */
+        default void add(long bytes) {}
+
+        /** Whether connections must be closed although they are within their own limit. */
+        default boolean isOverdrawn() {
+            return false;
+        }
+    }
+
     private final long limitBytes;
+    private final Account account;
     private final Consumer<Channel> onEvict;
     private final Map<Object, OwnerUsage> owners = new HashMap<>();
     private long heldBytes;
@@ -50,7 +64,12 @@ public final class ConnectionMemory {
      *     loop
      */
     public ConnectionMemory(long limitBytes, Consumer<Channel> onEvict) {
+        this(limitBytes, Account.NONE, onEvict);
+    }
+
+    public ConnectionMemory(long limitBytes, Account account, Consumer<Channel> onEvict) {
         this.limitBytes = limitBytes;
+        this.account = account;
         this.onEvict = onEvict;
     }
 
@@ -65,7 +84,12 @@ public final class ConnectionMemory {
         TlsBacklog tlsBacklog = new TlsBacklog();
         ConnectionMeter meter =
                 new ConnectionMeter(
-                        this, connection, owner, /* areCallsCharged= */ false, tlsBacklog);
+                        this,
+                        connection,
+                        owner,
+                        /* areCallsCharged= */ false,
+                        /* countsOnlyHeaders= */ false,
+                        tlsBacklog);
         connection.pipeline().addFirst(tlsBacklog).addFirst(meter);
     }
 
@@ -100,7 +124,30 @@ public final class ConnectionMemory {
             pipeline.addLast(tlsBacklog.newPlaintextHandler());
         }
         pipeline.addFirst(
-                new ConnectionMeter(this, connection, owner, areCallsCharged, tlsBacklog));
+                new ConnectionMeter(
+                        this,
+                        connection,
+                        owner,
+                        areCallsCharged,
+                        /* countsOnlyHeaders= */ false,
+                        tlsBacklog));
+    }
+
+    /**
+     * Counts only the headers that a connection holds outside of its calls, until it closes. All
+     * such connections have one owner. Call this before it gets the handlers of its protocol.
+     */
+    public void addForHeaders(Channel connection) {
+        connection
+                .pipeline()
+                .addFirst(
+                        new ConnectionMeter(
+                                this,
+                                connection,
+                                /* owner= */ this,
+                                /* areCallsCharged= */ true,
+                                /* countsOnlyHeaders= */ true,
+                                /* tls= */ null));
     }
 
     /** The bytes that count against the limit now. */
@@ -119,9 +166,9 @@ public final class ConnectionMemory {
                 return;
             }
             setHeldBytes(meter, bytes);
-            if (heldBytes > limitBytes) {
+            if (isOverLimit()) {
                 victims = new ArrayList<>();
-                while (heldBytes > limitBytes) {
+                while (isOverLimit()) {
                     victims.add(takeNextVictim());
                 }
             }
@@ -129,6 +176,10 @@ public final class ConnectionMemory {
         for (ConnectionMeter victim : victims) {
             evict(victim);
         }
+    }
+
+    private boolean isOverLimit() {
+        return heldBytes > limitBytes || (heldBytes > 0 && account.isOverdrawn());
     }
 
     /** Reports a connection to {@link #onEvict}, and closes it abruptly. */
@@ -144,6 +195,7 @@ public final class ConnectionMemory {
         long deltaBytes = bytes - (before == null ? 0 : before);
         usage.bytes += deltaBytes;
         heldBytes += deltaBytes;
+        account.add(deltaBytes);
         if (usage.connections.isEmpty()) {
             owners.remove(meter.owner);
         }

@@ -55,6 +55,9 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
      */
     final boolean areCallsCharged;
 
+    /** Whether only {@link #includeHeaders} counts, and neither requests nor output. */
+    final boolean countsOnlyHeaders;
+
     private final ConnectionMemory memory;
 
     /** Each supplier returns the memory that one handler of the connection holds. */
@@ -78,11 +81,13 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
             Channel channel,
             Object owner,
             boolean areCallsCharged,
+            boolean countsOnlyHeaders,
             @Nullable TlsBacklog tls) {
         this.memory = memory;
         this.channel = channel;
         this.owner = owner;
         this.areCallsCharged = areCallsCharged;
+        this.countsOnlyHeaders = countsOnlyHeaders;
         if (tls != null) {
             handlerBytes.add(tls::heldBytes);
         }
@@ -99,8 +104,20 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
      * @param heldBytes must be cheap
      */
     public static void include(Channel connection, LongSupplier heldBytes) {
+        include(connection, heldBytes, /* isOnlyHeaders= */ false);
+    }
+
+    /**
+     * Like {@link #include}, for a connection of which {@linkplain ConnectionMemory#addForHeaders
+     * only the headers} are counted. A handler calls both methods, and at most one has an effect.
+     */
+    public static void includeHeaders(Channel connection, LongSupplier headerBytes) {
+        include(connection, headerBytes, /* isOnlyHeaders= */ true);
+    }
+
+    private static void include(Channel connection, LongSupplier heldBytes, boolean isOnlyHeaders) {
         ConnectionMeter meter = of(connection);
-        if (meter != null) {
+        if (meter != null && meter.countsOnlyHeaders == isOnlyHeaders) {
             meter.handlerBytes.add(heldBytes);
             // Count soon without waiting for a read. The new handler may get buffered data, which
             // has already passed this meter.
@@ -115,7 +132,7 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
     public static void includeUntilSent(ChannelFuture sent, int responseBytes) {
         int excessBytes = responseBytes - OUTPUT_BYTES_MAX;
         ConnectionMeter meter = excessBytes > 0 && !sent.isDone() ? of(sent.channel()) : null;
-        if (meter != null) {
+        if (meter != null && !meter.countsOnlyHeaders) {
             meter.longResponseBytes += excessBytes;
             var _ = sent.addListener(_ -> meter.longResponseBytes -= excessBytes);
             meter.count();
@@ -147,7 +164,8 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
     @Override
     public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise) {
         boolean isWasteful =
-                message instanceof ByteBuf bytes
+                !countsOnlyHeaders
+                        && message instanceof ByteBuf bytes
                         && bytes.capacity() > BUFFER_OVERHEAD_BYTES + 2L * bytes.readableBytes();
         var _ =
                 ctx.write(
@@ -191,7 +209,7 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
         }
         long bytes = longResponseBytes;
         ChannelOutboundBuffer output = output();
-        if (output != null && !output.isEmpty()) {
+        if (!countsOnlyHeaders && output != null && !output.isEmpty()) {
             bytes += Math.min(output.totalPendingWriteBytes(), OUTPUT_BYTES_MAX);
             bytes += (long) BUFFER_OVERHEAD_BYTES * output.size();
         }

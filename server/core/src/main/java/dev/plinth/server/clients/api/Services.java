@@ -11,7 +11,9 @@ import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.call.Callers;
+import dev.plinth.server.clients.call.ExemptRequests;
 import dev.plinth.server.clients.call.LoginRequirement;
+import dev.plinth.server.clients.call.MainStoreCalls;
 import dev.plinth.server.clients.call.Measurements;
 import dev.plinth.server.clients.call.OpenCallCharge;
 import dev.plinth.server.clients.call.ServerStreamHandler;
@@ -193,14 +195,13 @@ public final class Services {
             all.add(new ServedMethod(method.descriptor(), guard.wrap(method.handler())));
         }
         all.replaceAll(method -> LoginRequirement.wrap(method, callers));
-        // A keyspace's policy limits its open calls, so each call is charged to that quota.
-        all.replaceAll(method ->
-                storeQuota.isBounded()
-                        ? OpenCallCharge.wrap(
-                                method,
-                                quota,
-                                RateLimitMatcher.exemptRequestsOf(method.descriptor()))
-                        : OpenCallCharge.wrapLarge(method, quota));
+        all.replaceAll(method -> {
+            ExemptRequests exempt = RateLimitMatcher.exemptRequestsOf(method.descriptor());
+            // A keyspace's policy has a quota for open calls. The main store charges its budget.
+            return storeQuota.isBounded()
+                    ? OpenCallCharge.wrap(method, quota, exempt)
+                    : MainStoreCalls.wrap(method, context.memory(), callers, exempt);
+        });
         return all;
     }
 

@@ -53,7 +53,9 @@ public final class MemoryBudget {
         /** Entries between their proposal and their application. */
         WRITES("write"),
         /** Watchers, and events that wait for slow clients. */
-        WATCHES("watch");
+        WATCHES("watch"),
+        /** The main store's open calls, with their headers. */
+        CALLS("call");
 
         private final String label;
 
@@ -110,7 +112,7 @@ public final class MemoryBudget {
     private final AtomicInteger secondsWithoutReserve = new AtomicInteger();
     private final AtomicLong backlogBytes = new AtomicLong();
     private final AtomicLong watcherBytes = new AtomicLong();
-    private final AtomicLong largeCallBytes = new AtomicLong();
+    private final OpenCallMemory openCalls = new OpenCallMemory(this);
     private final AtomicLong unreservedBytes = new AtomicLong();
     private final Map<Use, Counts> counts = new EnumMap<>(Use.class);
     private final AtomicBoolean isCheckScheduled = new AtomicBoolean();
@@ -225,13 +227,14 @@ public final class MemoryBudget {
     }
 
     /**
-     * The memory of leases, watchers, large open calls, settings and tokens. Calls do not wait for
-     * it, because it may never be released.
+     * The memory of leases, watchers, open calls, settings and tokens. Calls do not wait for it,
+     * because it may never be released.
      */
     private long lastingBytes() {
         return leaseBytes.getAsLong()
                 + watcherBytes.get()
-                + largeCallBytes.get()
+                + openCalls.usedBytes()
+                + openCalls.headerBytes()
                 + settingAndTokenBytes.getAsLong();
     }
 
@@ -244,7 +247,7 @@ public final class MemoryBudget {
     }
 
     /** By how much watchers and large calls may grow. It is negative if they are over that. */
-    private long roomForWatchers() {
+    long roomForWatchers() {
         return room(sharedQuota.limitBytes(), /* reserves= */ 2);
     }
 
@@ -259,6 +262,20 @@ public final class MemoryBudget {
     /** The same for tokens. */
     public long roomForTokens() {
         return room(sharedQuota.limitBytesIfAlone(), /* reserves= */ 0);
+    }
+
+    /**
+     * The same for unary calls. They may take half of what is kept for requests, so that they get
+     * through whatever has filled the rest.
+     */
+    long roomForUnaryCalls() {
+        return roomForTokens() + bytesKeptForRequests(sharedQuota.limitBytesIfAlone()) / 2;
+    }
+
+    /** The most memory for all that {@link #lastingBytes} counts. */
+    long lastingBytesMax() {
+        long sharedBytes = sharedQuota.limitBytesIfAlone();
+        return sharedBytes - bytesKeptForRequests(sharedBytes);
     }
 
     private long room(long sharedBytes, int reserves) {
@@ -351,9 +368,9 @@ public final class MemoryBudget {
      * quota for requests.
      */
     private long bytesForPools(long sharedBytes, long requestBytes) {
-        return Math.min(
-                Math.max(sharedBytes - lastingBytes(), bytesKeptForRequests(sharedBytes)),
-                requestBytes);
+        long keptBytes = bytesKeptForRequests(sharedBytes);
+        long bytesMin = keptBytes - Math.min(openCalls.usedBytes(), keptBytes / 2);
+        return Math.min(Math.max(sharedBytes - lastingBytes(), bytesMin), requestBytes);
     }
 
     /** The part of the shared memory that leases and watchers must always leave to requests. */
@@ -383,9 +400,13 @@ public final class MemoryBudget {
         refreshQuotas();
     }
 
+    void countRefusal(Use use) {
+        countsOf(use).refusals().incrementAndGet();
+    }
+
     /** Counts a refusal, and returns its error. */
     public RefusedException refusal(Use use, long bytes, String why) {
-        countsOf(use).refusals().incrementAndGet();
+        countRefusal(use);
         reportShortage();
         return RefusedException.of(
                 EtcdError.MEMORY_BUDGET_EXCEEDED,
@@ -525,33 +546,9 @@ public final class MemoryBudget {
         }
     }
 
-    /**
-     * Charges what a call keeps for as long as its client likes, such as long headers or the name
-     * of a lock. Like a watcher, it does not wait. Such calls get at most half of the room for
-     * watchers.
-     */
-    public void chargeLargeCall(long bytes) throws RefusedException {
-        if (!isBounded()) {
-            return;
-        }
-        long sharedBytes = sharedQuota.limitBytes();
-        long room = sharedBytes - bytesKeptForRequests(sharedBytes);
-        long used = largeCallBytes.get();
-        if (bytes > Math.min(room / 2 - used, roomForWatchers())) {
-            throw refusal(
-                    Use.REQUESTS,
-                    bytes,
-                    "but calls with long headers, names or values take " + used + " already");
-        }
-        largeCallBytes.addAndGet(bytes);
-        addCharged(Use.REQUESTS, bytes);
-    }
-
-    public void releaseLargeCall(long bytes) {
-        if (isBounded()) {
-            largeCallBytes.addAndGet(-bytes);
-            addCharged(Use.REQUESTS, -bytes);
-        }
+    /** The memory of the main store's open calls. Those of keyspaces have a pool of their own. */
+    public OpenCallMemory openCalls() {
+        return openCalls;
     }
 
     /**
@@ -592,7 +589,7 @@ public final class MemoryBudget {
         if (isBounded()
                 && backlogBytes.get() + bytes
                         > Math.min(all / BACKLOG_DIVISOR, all - outgoing.takenBytes())) {
-            countsOf(use).refusals().incrementAndGet();
+            countRefusal(use);
             return false;
         }
         chargeBacklog(use, bytes);

@@ -8,7 +8,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A little memory that lets health checks and compactions run even if a keyspace's open calls have
+ * A little memory that lets health checks and compactions run even if a store's open calls have
  * reached their limit. Whether a call is of that kind shows only when its request arrives. Until
  * then, the call's slot is <em>provisional</em>, and a newer call may take it. So clients that send
  * no request cannot occupy the capacity. Any thread.

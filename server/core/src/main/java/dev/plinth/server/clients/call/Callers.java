@@ -117,6 +117,11 @@ public final class Callers {
                 : null;
     }
 
+    /** Whether authentication is on. */
+    boolean needsLogin() {
+        return auth.isEnabled();
+    }
+
     /**
      * Throws if authentication is on and the call's client has not logged in. Returns false if this
      * member has to catch up with the call's token before it knows.

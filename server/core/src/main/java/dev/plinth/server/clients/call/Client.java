@@ -3,6 +3,7 @@ package dev.plinth.server.clients.call;
 import dev.plinth.server.clients.activity.Origin;
 import dev.plinth.server.rpc.Call;
 import java.net.SocketAddress;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  *     shares a queue in the fair scheduler
  * @param abandonedBytes the memory of its cancelled calls that still wait for a thread
  * @param waitingWrites how many of its writes wait for the member
+ * @param hasLoggedIn whether {@link MainStoreCalls} has seen one of its calls with a valid login
  */
 public record Client(
         Origin origin,
@@ -29,7 +31,8 @@ public record Client(
         @Nullable UnreadResponses unread,
         FlowCache flowCache,
         AtomicLong abandonedBytes,
-        AtomicInteger waitingWrites) {
+        AtomicInteger waitingWrites,
+        AtomicBoolean hasLoggedIn) {
     /**
      * Creates the client of a gRPC connection.
      *
@@ -45,7 +48,8 @@ public record Client(
                 new UnreadResponses(),
                 new FlowCache(),
                 new AtomicLong(),
-                new AtomicInteger());
+                new AtomicInteger(),
+                new AtomicBoolean());
     }
 
     /** A client for which the JSON gateway or another service makes a call. */
@@ -57,7 +61,8 @@ public record Client(
                 /* unread= */ null,
                 new FlowCache(),
                 new AtomicLong(),
-                new AtomicInteger());
+                new AtomicInteger(),
+                new AtomicBoolean());
     }
 
     public static Client of(Call call) {

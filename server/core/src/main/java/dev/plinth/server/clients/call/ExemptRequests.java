@@ -2,7 +2,7 @@ package dev.plinth.server.clients.call;
 
 /**
  * Recognizes health checks and compactions among the requests of one gRPC method. They are exempt
- * from a keyspace's limit of open calls. Thread-safe.
+ * from a store's limit of open calls. Thread-safe.
  */
 public interface ExemptRequests {
     /** Longer requests are not exempt, so they can be refused without being decoded. */

@@ -3,8 +3,10 @@ package dev.plinth.server.clients.call;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.v3electionpb.ElectionGrpc;
 import dev.plinth.api.v3lockpb.LockGrpc;
+import dev.plinth.server.clients.budget.OpenCallMemory;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.policy.CallQuota;
+import dev.plinth.server.clients.policy.LargeCallQuota;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.ServedMethod;
 import dev.plinth.server.state.result.RefusedException;
@@ -24,7 +26,7 @@ public final class OpenCallCharge implements Runnable {
     private static final long CALL_BYTES = 6 << 10;
 
     /** The charge for a usual call, such as a put, with its headers. */
-    static final long USUAL_BYTES = CALL_BYTES + 512;
+    static final long USUAL_BYTES = OpenCallMemory.USUAL_BYTES;
 
     /**
      * The charge for a contender, which is a call of the lock or election service. It also has a
@@ -49,20 +51,10 @@ public final class OpenCallCharge implements Runnable {
     private static final String RENEWAL_METHOD =
             LeaseGrpc.getLeaseKeepAliveMethod().getFullMethodName();
 
-    /** Headers up to this size are free in a store that does not limit its open calls. */
-    private static final int USUAL_HEADER_BYTES_MAX = 8 << 10;
-
-    private final Call call;
     private final CallQuota quota;
-
-    /** Whether what each usual call takes is charged too, and not only what is large. */
-    private final boolean chargesUsualSizes;
-
     private long chargedBytes;
 
-    private OpenCallCharge(Call call, CallQuota quota, boolean chargesUsualSizes) {
-        this.chargesUsualSizes = chargesUsualSizes;
-        this.call = call;
+    private OpenCallCharge(CallQuota quota) {
         this.quota = quota;
     }
 
@@ -76,84 +68,91 @@ public final class OpenCallCharge implements Runnable {
      */
     public static ServedMethod wrap(
             ServedMethod method, CallQuota quota, @Nullable ExemptRequests exempt) {
-        MethodDescriptor<?, ?> descriptor = method.descriptor();
-        boolean isRenewal = RENEWAL_METHOD.equals(descriptor.getFullMethodName());
-        boolean isContender =
-                CONTENDER_SERVICES.contains(String.valueOf(descriptor.getServiceName()));
+        Method charged = Method.of(method, exempt);
         return new ServedMethod(
-                descriptor,
-                call ->
-                        new OpenCallCharge(call, quota, /* chargesUsualSizes= */ true)
-                                .start(method.handler(), isRenewal, isContender, exempt));
+                method.descriptor(), call -> charged.start(call, quota, /* refusal= */ null));
     }
 
     /**
-     * Wraps a method like {@link #wrap}, but charges only long headers, and the copies of a
-     * contender's long request. Other calls are never refused, and cost one comparison.
+     * Wraps a method of the proxy with {@link MainStoreCalls}.
+     *
+     * @param quota a {@link LargeCallQuota}, whose budget is charged for calls of all sizes
      */
     public static ServedMethod wrapLarge(ServedMethod method, CallQuota quota) {
-        boolean isContender =
-                CONTENDER_SERVICES.contains(String.valueOf(method.descriptor().getServiceName()));
-        Call.Handler handler = method.handler();
-        return new ServedMethod(
-                method.descriptor(),
-                call ->
-                        isContender || call.headers().estimatedBytes() > USUAL_HEADER_BYTES_MAX
-                                ? new OpenCallCharge(call, quota, /* chargesUsualSizes= */ false)
-                                        .start(
-                                                handler,
-                                                /* isRenewal= */ false,
-                                                isContender,
-                                                /* exempt= */ null)
-                                : handler.start(call));
+        return MainStoreCalls.wrap(
+                method, ((LargeCallQuota) quota).memory(), /* callers= */ null, /* exempt= */ null);
     }
 
-    private long bytesAtStart(boolean isContender) {
-        int headerBytes = call.headers().estimatedBytes();
-        if (chargesUsualSizes) {
-            return (isContender ? CONTENDER_BYTES : CALL_BYTES) + headerBytes;
-        }
-        return headerBytes > USUAL_HEADER_BYTES_MAX ? headerBytes : 0;
-    }
-
-    private Call.Listener start(
+    /** A method whose calls are charged. */
+    record Method(
             Call.Handler handler,
             boolean isRenewal,
             boolean isContender,
             @Nullable ExemptRequests exempt) {
-        long bytes = bytesAtStart(isContender);
-        try {
-            charge(bytes, isRenewal);
-        } catch (RefusedException refused) {
-            Status refusal = ErrorMapping.status(refused);
+        static Method of(ServedMethod method, @Nullable ExemptRequests exempt) {
+            MethodDescriptor<?, ?> descriptor = method.descriptor();
+            return new Method(
+                    method.handler(),
+                    RENEWAL_METHOD.equals(descriptor.getFullMethodName()),
+                    CONTENDER_SERVICES.contains(String.valueOf(descriptor.getServiceName())),
+                    exempt);
+        }
+
+        private long bytesAtStart(Call call) {
+            return (isContender ? CONTENDER_BYTES : CALL_BYTES) + call.headers().estimatedBytes();
+        }
+
+        /**
+         * Charges a call, and starts it.
+         *
+         * @param refusal the error if the quota has no room; null for the quota's own
+         */
+        Call.Listener start(Call call, CallQuota quota, @Nullable Status refusal) {
+            OpenCallCharge charge = new OpenCallCharge(quota);
+            try {
+                charge.charge(bytesAtStart(call), isRenewal);
+            } catch (RefusedException refused) {
+                return startOverQuota(
+                        call, quota, refusal == null ? ErrorMapping.status(refused) : refusal);
+            }
+            if (quota.isBounded() && (isRenewal || isContender)) {
+                // The charge for these calls does not cover a queue of unread responses, so allow
+                // only a short one.
+                var _ = call.keepQueueShort();
+            }
+            Call.Listener listener = startCharged(call, handler, charge);
+            if (isContender && listener instanceof RequestReader reader) {
+                reader.chargeCopiesWith(length -> charge.tryChargeCopies(reader, length));
+            }
+            return listener;
+        }
+
+        /** Refuses a call for which the quota has no room, unless its request is exempt. */
+        Call.Listener startOverQuota(Call call, CallQuota quota, Status refusal) {
             if (exempt != null) {
                 return new OverQuotaCall(call, handler, exempt, quota.reservedCapacity(), refusal)
-                        .start(bytes);
+                        .start(bytesAtStart(call));
             }
             call.close(refusal);
             return Call.Listener.NONE;
         }
-        if (chargesUsualSizes && (isRenewal || isContender)) {
-            // The charge for these calls does not cover a queue of unread responses, so allow only
-            // a short one.
-            var _ = call.keepQueueShort();
-        }
+    }
+
+    /** Starts a call that is charged already, and runs {@code release} once when it is over. */
+    static Call.Listener startCharged(Call call, Call.Handler handler, Runnable release) {
         Call.Listener listener;
         try {
             listener = handler.start(call);
         } catch (RuntimeException | Error fault) {
             // No permit will release the charge, so release it here.
-            run();
+            release.run();
             throw fault;
         }
         if (!(listener instanceof RequestReader reader)) {
             Check.that(listener.equals(Call.Listener.NONE), "a call has no permit");
-            return new RefusedCallListener();
+            return new RefusedCallListener(release);
         }
-        reader.permit().holdOpenCallCharge(this);
-        if (isContender) {
-            reader.chargeCopiesWith(length -> tryChargeCopies(reader, length));
-        }
+        reader.permit().holdOpenCallCharge(release);
         return reader;
     }
 
@@ -163,9 +162,6 @@ public final class OpenCallCharge implements Runnable {
     }
 
     private boolean tryChargeCopies(RequestReader reader, int requestBytes) {
-        if (!chargesUsualSizes && requestBytes <= RequestReader.UNCHARGED_BYTES_MAX) {
-            return true;
-        }
         try {
             charge(CONTENDER_COPIES * requestBytes, /* isRenewal= */ false);
             return true;
@@ -186,13 +182,13 @@ public final class OpenCallCharge implements Runnable {
      * The listener of a call that its method has refused at the start. It releases the charge when
      * the call has ended.
      */
-    private final class RefusedCallListener implements Call.Listener {
+    private record RefusedCallListener(Runnable release) implements Call.Listener {
         @Override
         public void onMessage(byte[] array, int offset, int length) {}
 
         @Override
         public void onEnded() {
-            run();
+            release.run();
         }
     }
 }

@@ -7,7 +7,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Handles a call that arrives while its keyspace has reached its limit of open calls. Health checks
+ * Handles a call that arrives while its store has reached its limit of open calls. Health checks
  * and compactions are exempt from that limit ({@link ExemptRequests}), but only the request shows
  * whether a call is one of them. So the call takes a spare slot ({@link ReservedCapacity}) until
  * its single request has arrived. If the request is exempt, the method starts. Otherwise the call

@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps track of what one call holds: its <i>turn</i> (the scheduler's permission to run), the
- * memory for its request and its response, and its <i>open-call charge</i>, which counts against a
- * keyspace's limit of open calls. The end of the call closes the permit, which releases each of
+ * memory for its request and its response, and its <i>open-call charge</i>, which counts against
+ * its store's limit of open calls. The end of the call closes the permit, which releases each of
  * these exactly once, except as described below. Anything that another thread acquires later is
  * released at once.
  *

@@ -65,7 +65,13 @@ public final class ClientListener implements AutoCloseable {
             @Nullable ServerTls tls,
             @Nullable NonGrpcHandlers nonGrpcHandlers)
             throws IOException {
-        Router router = Router.to(new Destination(methods, nonGrpcHandlers));
+        Destination destination = new Destination(methods, nonGrpcHandlers);
+        HeaderLimit headerLimit = new HeaderLimit(options.memory());
+        Router router =
+                (connection, serve) -> {
+                    headerLimit.applyTo(connection);
+                    serve.accept(destination);
+                };
         return start(transport.bind(address), options, router, tls, nonGrpcHandlers != null);
     }
 

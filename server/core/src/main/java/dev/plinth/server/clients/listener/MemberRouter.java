@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.listener;
 
+import dev.plinth.server.clients.budget.MemoryBudget;
 import io.netty.channel.Channel;
 import java.util.HashSet;
 import java.util.List;
@@ -16,13 +17,15 @@ import org.jspecify.annotations.Nullable;
 public final class MemberRouter implements Router {
     private final Set<Channel> mainConnections = new HashSet<>();
     private volatile @Nullable Destination mainStore;
+    private volatile @Nullable HeaderLimit headerLimit;
     private volatile @Nullable Router delegate;
 
     /**
      * Sets the main store's destination. Call this before the ports are opened, or before a
      * delegate chooses that store.
      */
-    public void setMainStore(Destination store) {
+    public void setMainStore(Destination store, MemoryBudget memory) {
+        headerLimit = new HeaderLimit(memory);
         mainStore = store;
     }
 
@@ -58,6 +61,7 @@ public final class MemberRouter implements Router {
             }
         }
         if (next == null) {
+            limitHeaders(connection);
             serve.accept(Objects.requireNonNull(mainStore));
             return;
         }
@@ -66,9 +70,14 @@ public final class MemberRouter implements Router {
                 chosen -> {
                     if (chosen.equals(mainStore)) {
                         remember(connection);
+                        limitHeaders(connection);
                     }
                     serve.accept(chosen);
                 });
+    }
+
+    private void limitHeaders(Channel connection) {
+        Objects.requireNonNull(headerLimit).applyTo(connection);
     }
 
     private synchronized void remember(Channel connection) {

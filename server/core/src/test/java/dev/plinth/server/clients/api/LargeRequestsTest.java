@@ -215,7 +215,7 @@ final class LargeRequestsTest {
     }
 
     @Test
-    void longHeadersAreChargedAndUsualOnesAreNot() {
+    void longHeadersLeaveRoomForOtherCalls() {
         Headers longHeaders = Headers.of(List.of("x", "v".repeat(1_000_000)));
         List<FakeCall> calls =
                 nCopies(20, longHeaders).stream()
@@ -229,16 +229,19 @@ final class LargeRequestsTest {
         assertThat(calls.getFirst().hasEnded()).isFalse();
         assertThat(calls.getLast().end().getDescription()).contains(NO_MEMORY, "long headers");
         Headers usual = Headers.of(List.of("x", "v".repeat(8000)));
-        assertThat(nCopies(200, usual))
-                .noneMatch(headers ->
-                        around.call(
+        List<FakeCall> others =
+                nCopies(200, usual).stream()
+                        .map(headers ->
+                                around.call(
                                         WatchGrpc.getWatchMethod(),
                                         headers,
-                                        WatchRequest.getDefaultInstance())
-                                .hasEnded());
+                                        WatchRequest.getDefaultInstance()))
+                        .toList();
+        assertThat(others).noneMatch(FakeCall::hasEnded);
 
+        others.forEach(FakeCall::cancel);
         calls.stream().filter(call -> !call.hasEnded()).forEach(FakeCall::cancel);
-        assertThat(memory.chargedBytes(Use.REQUESTS)).isZero();
+        assertThat(memory.chargedBytes(Use.CALLS)).isZero();
     }
 
     /** Limits the settings to 128 KiB. */

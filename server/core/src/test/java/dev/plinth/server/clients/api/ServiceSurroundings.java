@@ -245,7 +245,7 @@ public final class ServiceSurroundings implements AutoCloseable {
         return call;
     }
 
-    Call.Handler handler(MethodDescriptor<?, ?> method) {
+    public Call.Handler handler(MethodDescriptor<?, ?> method) {
         if (methods == null) {
             methods =
                     new MethodTable(
@@ -311,7 +311,7 @@ public final class ServiceSurroundings implements AutoCloseable {
     }
 
     /** Turns authentication on, with the user root. */
-    void enableAuth() {
+    public void enableAuth() {
         addUser("root", "root");
         apply(InternalRaftRequest.AUTH_ENABLE_FIELD_NUMBER, AuthEnableRequest.getDefaultInstance());
     }
@@ -330,7 +330,7 @@ public final class ServiceSurroundings implements AutoCloseable {
     }
 
     /** Headers with a token that is newer than what the member says that it has applied. */
-    Headers headersOf(String user) {
+    public Headers headersOf(String user) {
         MessageLite response =
                 apply(
                         InternalRaftRequest.AUTHENTICATE_FIELD_NUMBER,

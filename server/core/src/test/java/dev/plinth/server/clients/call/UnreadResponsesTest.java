@@ -9,6 +9,7 @@ import io.grpc.Status;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
@@ -129,7 +130,8 @@ final class UnreadResponsesTest {
                                 responses,
                                 new FlowCache(),
                                 new AtomicLong(),
-                                new AtomicInteger()));
+                                new AtomicInteger(),
+                                new AtomicBoolean()));
         final UnaryCall unary = call.unary();
 
         boolean isPutOff() {

@@ -25,6 +25,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -52,6 +53,8 @@ class EveryFieldIT {
                     "MAIN_STORE root GRPC Txn success.request_txn (widest|wider request_range)",
                     "MAIN_STORE root GRPC (RoleGrantPermission perm.key long |Range key compressed)",
                     "MAIN_STORE root header (client-api-version|:path|grpc-timeout)",
+                    "MAIN_STORE \\w+ idle streams",
+                    "MAIN_STORE anonymous idle (JSON watches|headers)",
                     "PROXY root responses with long values");
 
     private static final Pattern CHOSEN =
@@ -95,6 +98,26 @@ class EveryFieldIT {
             for (Case form : cases(kind, isLoggedIn)) {
                 steps.add(new Step(prefix + form, isLoggedIn, client -> client.send(form)));
             }
+            // Such floods fill a keyspace's own quota, so that it refuses the other client too.
+            if (kind != Kind.KEYSPACE) {
+                steps.add(
+                        idle(
+                                prefix + "idle streams",
+                                isLoggedIn,
+                                client -> client.openIdleStreams(8)));
+                steps.add(
+                        idle(
+                                prefix + "idle headers",
+                                isLoggedIn,
+                                client -> client.beginHeaders(300)));
+            }
+            if (kind == Kind.MAIN_STORE) {
+                steps.add(
+                        idle(
+                                prefix + "idle JSON watches",
+                                isLoggedIn,
+                                client -> client.openJsonWatches(2000)));
+            }
             for (String header : HEADERS) {
                 steps.add(
                         new Step(
@@ -125,6 +148,16 @@ class EveryFieldIT {
                         ExtremeRequests.longResponses(0, 128, 1000)));
         steps.removeIf(step -> !CHOSEN.matcher(step.name()).find());
         return steps;
+    }
+
+    private static Step idle(String name, boolean isLoggedIn, Consumer<ExtremeClient> open) {
+        return new Step(
+                name,
+                isLoggedIn,
+                client -> {
+                    open.accept(client);
+                    return Set.of();
+                });
     }
 
     private static Step reading(String name, List<Case> writesAndReads) {
@@ -200,6 +233,9 @@ class EveryFieldIT {
                 ExtremeClient client = server.extremeClient(step.isLoggedIn())) {
             outcomes = putUntilDone(thread.submit(() -> step.load().run(client)), server);
             hasRoom = server.put();
+            if (step.name().matches("MAIN_STORE .* idle .*")) {
+                server.checkLoginAndHealth();
+            }
         }
         System.out.printf(
                 "%s: %s in %d ms%n",

@@ -58,6 +58,9 @@ final class ExtremeClient implements AutoCloseable {
     /** A connection takes this many calls with the longest headers. */
     private static final int CALLS_PER_CONNECTION = 7;
 
+    /** Fewer than one connection may have. */
+    private static final int IDLE_STREAMS = 2000;
+
     /** These calls may wait for other clients, or get no response at all. */
     private static final Set<String> WAITING_METHODS =
             Set.of("Lock", "Campaign", "Observe", "Watch");
@@ -283,6 +286,63 @@ final class ExtremeClient implements AutoCloseable {
         }
     }
 
+    /**
+     * Opens streams that send nothing, on several connections, and leaves them open. Their headers
+     * are too long to be shared between calls, and too short to count as long.
+     */
+    void openIdleStreams(int connectionCount) {
+        byte[] block =
+                headerBlock(
+                        Map.of(":path", "/etcdserverpb.Watch/Watch", "other", "x".repeat(7000)));
+        for (int i = 0; i < connectionCount; i++) {
+            RawConnection connection = connectOverHttp2();
+            for (int number = 0; number < IDLE_STREAMS; number++) {
+                int stream = 1 + 2 * number;
+                var _ =
+                        connection.send(
+                                RawConnection.frame(
+                                        RawConnection.HEADERS,
+                                        RawConnection.END_HEADERS,
+                                        stream,
+                                        block));
+                if (number % 50 == 49) {
+                    awaitRead(connection);
+                }
+            }
+        }
+    }
+
+    /** Begins a long block of headers on each of many connections, and never ends it. */
+    void beginHeaders(int connectionCount) {
+        byte[] part = new byte[FRAME_BYTES];
+        for (int i = 0; i < connectionCount; i++) {
+            RawConnection connection = connectOverHttp2();
+            boolean isOpen =
+                    connection.send(RawConnection.frame(RawConnection.HEADERS, 0, 1, part));
+            for (int frames = 0; isOpen && frames < 60; frames++) {
+                isOpen =
+                        connection.send(
+                                RawConnection.frame(RawConnection.CONTINUATION, 0, 1, part));
+            }
+        }
+    }
+
+    /** Opens watches over JSON, each on its own connection, and leaves them open. */
+    void openJsonWatches(int count) {
+        for (int i = 0; i < count; i++) {
+            var _ =
+                    post(
+                                    "/v3/watch",
+                                    Map.of(
+                                            "grpc-metadata-other",
+                                            "x".repeat(7000),
+                                            "other",
+                                            "x".repeat(50_000)),
+                                    ascii("{\"create_request\":{\"key\":\"eA==\"}}"))
+                            .statusLine();
+        }
+    }
+
     private RawConnection connectOverHttp2() {
         RawConnection connection = connect();
         var _ = connection.send(RawConnection.opening());
@@ -341,6 +401,10 @@ final class ExtremeClient implements AutoCloseable {
                                     stream,
                                     Arrays.copyOfRange(block, at, end)));
         }
+        awaitRead(connection);
+    }
+
+    private static void awaitRead(RawConnection connection) {
         var _ = connection.send(RawConnection.frame(RawConnection.SETTINGS, 0, 0, new byte[0]));
         awaitSettingsAck(connection);
     }

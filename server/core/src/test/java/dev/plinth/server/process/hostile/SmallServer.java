@@ -33,6 +33,8 @@ import io.grpc.ClientInterceptors;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.StatusRuntimeException;
+import io.grpc.health.v1.HealthCheckRequest;
+import io.grpc.health.v1.HealthGrpc;
 import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.AbstractStub;
 import io.grpc.stub.ClientCalls;
@@ -229,6 +231,14 @@ final class SmallServer implements AutoCloseable {
                                         .build())
                         .getToken();
         root = withToken(connection);
+    }
+
+    /** Checks that the calls work for which a client has no token. */
+    void checkLoginAndHealth() {
+        logIn();
+        var _ =
+                patient(HealthGrpc.newBlockingStub(connection))
+                        .check(HealthCheckRequest.getDefaultInstance());
     }
 
     private Channel withToken(Channel channel) {
