@@ -11,14 +11,13 @@ import dev.plinth.server.clients.policy.CallQuota;
 import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.clients.policy.ResponseCharging;
 import dev.plinth.server.clients.policy.SettingsLimit;
+import dev.plinth.server.clients.policy.TxnRangeLimit;
 import dev.plinth.server.clients.policy.WatchLimiter;
-import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.memory.MemoryQuota;
 import dev.plinth.server.memory.StoreQuotas;
 import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.apply.AlarmStore;
-import dev.plinth.server.state.apply.TxnRanges;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.result.RefusedException;
 
@@ -28,9 +27,6 @@ import dev.plinth.server.state.result.RefusedException;
  * Any thread may use it.
  */
 public final class TenantPolicy implements ClientPolicy {
-    /** A transaction may always have this many compares and operations over ranges of keys. */
-    private static final int TXN_RANGES_ALWAYS_ALLOWED = 1024;
-
     /**
      * One keyspace gets at most an eighth of the memory for settings. That memory is never freed by
      * itself, so a few keyspaces must not get all of it.
@@ -49,7 +45,7 @@ public final class TenantPolicy implements ClientPolicy {
     private final MemoryQuota tokensQuota;
     private final TenantCallQuota callQuota;
     private final MemoryBudget memory;
-    private final int txnOperationsMax;
+    private final TxnRangeLimit txnRanges;
     private final OvercommitPool.Account overcommit;
 
     public TenantPolicy(
@@ -62,7 +58,7 @@ public final class TenantPolicy implements ClientPolicy {
 
         this.prefixQuotas = prefixQuotas;
         this.memory = memory;
-        this.txnOperationsMax = limits.txnOperationsMax();
+        this.txnRanges = new TxnRangeLimit(limits.txnOperationsMax());
         this.overcommit = overcommit;
         StoreQuotas quotas = memory.quotas();
         MemoryQuota quota = quotas.of(Kind.SETTINGS);
@@ -92,19 +88,7 @@ public final class TenantPolicy implements ClientPolicy {
      */
     @Override
     public void checkTxn(TxnRequest txn) throws RefusedException {
-        // Without nesting, the compares and each of the two branches may have txnOperationsMax.
-        long allowed = Math.max(TXN_RANGES_ALWAYS_ALLOWED, 3L * txnOperationsMax);
-        int ranges = TxnRanges.count(txn);
-        if (ranges > allowed) {
-            throw RefusedException.of(
-                    EtcdError.TOO_MANY_OPERATIONS,
-                    EtcdError.TOO_MANY_OPERATIONS.status().getDescription()
-                            + ": it has "
-                            + ranges
-                            + " compares and operations with a range_end, including nested ones,"
-                            + " and a keyspace allows "
-                            + allowed);
-        }
+        txnRanges.check(txn);
     }
 
     @Override

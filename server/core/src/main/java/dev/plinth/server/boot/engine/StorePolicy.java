@@ -69,7 +69,8 @@ public interface StorePolicy {
                         engine.alarms(),
                         engine.store().quotas(),
                         MemoryPlan.ofProcess(),
-                        memory)
+                        memory,
+                        limits.txnOperationsMax())
                 : ClientPolicy.UNLIMITED;
     }
 }

@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.policy;
 
 import com.google.protobuf.MessageLite;
+import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.mvcc.quota.NamespaceQuotas;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.memory.MemoryPlan;
@@ -10,7 +11,8 @@ import dev.plinth.server.state.result.RefusedException;
 
 /**
  * The main store's limits for what stays in the heap: its settings and its simple tokens. They only
- * keep the member alive, so they never refuse a put of an ordinary key.
+ * keep the member alive, so they never refuse a put of an ordinary key. It also limits the ranges
+ * of a transaction.
  */
 public final class MainStorePolicy implements ClientPolicy {
     /**
@@ -24,6 +26,7 @@ public final class MainStorePolicy implements ClientPolicy {
     private final AuthStore auth;
     private final SettingsLimit settings;
     private final MemoryBudget memory;
+    private final TxnRangeLimit txnRanges;
     private final long settingBytesMax;
     private final long tokenBytesMax;
 
@@ -32,7 +35,9 @@ public final class MainStorePolicy implements ClientPolicy {
             AlarmStore alarms,
             NamespaceQuotas prefixQuotas,
             MemoryPlan plan,
-            MemoryBudget memory) {
+            MemoryBudget memory,
+            int txnOperationsMax) {
+        this.txnRanges = new TxnRangeLimit(txnOperationsMax);
         this.auth = auth;
         this.memory = memory;
         this.settingBytesMax = plan.settingBytes();
@@ -57,6 +62,11 @@ public final class MainStorePolicy implements ClientPolicy {
 
     private long tokenBytesLimit() {
         return Math.clamp(auth.tokens().heapBytes() + memory.roomForTokens(), 0, tokenBytesMax);
+    }
+
+    @Override
+    public void checkTxn(TxnRequest txn) throws RefusedException {
+        txnRanges.check(txn);
     }
 
     @Override

@@ -12,6 +12,7 @@ import dev.plinth.api.etcdserverpb.AuthGrpc;
 import dev.plinth.api.etcdserverpb.AuthRoleDeleteRequest;
 import dev.plinth.api.etcdserverpb.AuthRoleGrantPermissionRequest;
 import dev.plinth.api.etcdserverpb.ClusterGrpc;
+import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.MemberAddRequest;
 import dev.plinth.api.etcdserverpb.MemberUpdateRequest;
@@ -253,7 +254,8 @@ final class LargeRequestsTest {
                         state.alarms(),
                         around.store.quotas(),
                         new MemoryPlan(1 << 20),
-                        memory);
+                        memory,
+                        /* txnOperationsMax= */ 128);
         around.usePolicy(policy);
         return policy;
     }
@@ -279,6 +281,34 @@ final class LargeRequestsTest {
                         .setName(role)
                         .setPerm(permission)
                         .build());
+    }
+
+    /** A transaction with this many compares over a range, in nested ones of at most 64. */
+    private static TxnRequest rangeCompares(int count) {
+        Compare range =
+                Compare.newBuilder()
+                        .setKey(ByteString.copyFromUtf8("a"))
+                        .setRangeEnd(ByteString.copyFromUtf8("b"))
+                        .build();
+        TxnRequest.Builder txn = TxnRequest.newBuilder();
+        txn.addFailureBuilder().setRequestPut(put("k", "v"));
+        for (int left = count; left > 0; left -= 64) {
+            txn.addSuccessBuilder()
+                    .getRequestTxnBuilder()
+                    .addAllCompare(nCopies(Math.min(left, 64), range));
+        }
+        return txn.build();
+    }
+
+    @Test
+    void nestedRangesOfATransactionHaveALimit() {
+        var _ = useSmallPolicy();
+
+        assertThat(call(KVGrpc.getTxnMethod(), rangeCompares(1025)).end().getDescription())
+                .startsWith("etcdserver: too many operations in txn request: it has 1025");
+        assertThat(around.member.proposals).isEmpty();
+        assertThat(call(KVGrpc.getTxnMethod(), rangeCompares(1024)).hasEnded()).isFalse();
+        assertThat(around.member.proposals).hasSize(1);
     }
 
     @Test
