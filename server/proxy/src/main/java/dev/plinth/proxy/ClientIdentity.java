@@ -52,13 +52,17 @@ record ClientIdentity(String token, boolean requiresLeader) {
     }
 
     /**
-     * Creates a call to the cluster with this identity. Several clients may share the new call, so
-     * it must not be cancelled together with the current client's call. It therefore gets a context
-     * of its own.
+     * Returns a context for a call to the cluster with this identity. Several clients may share
+     * such a call, so it must not be cancelled together with the current client's call.
      */
+    Context newContext() {
+        return Context.ROOT.withValue(KEY, this);
+    }
+
+    /** Creates a call to the cluster in a {@link #newContext}. */
     <Q, A> ClientCall<Q, A> newCall(
             Channel cluster, MethodDescriptor<Q, A> method, CallOptions options) {
-        Context independent = Context.ROOT.withValue(KEY, this);
+        Context independent = newContext();
         Context previous = independent.attach();
         try {
             return cluster.newCall(method, options);

@@ -2,6 +2,8 @@ package dev.plinth.proxy;
 
 import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.proxy.memory.UnreadEvents;
+import dev.plinth.proxy.memory.WatchCharge;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Status;
@@ -32,8 +34,10 @@ final class ClientStream {
     private final ServerCallStreamObserver<WatchResponse> client;
     private final Map<Long, ClientWatch> watches = new HashMap<>();
 
-    /** Streams from the cluster that are not read until this client accepts more. */
-    private final List<WatchUpstream> pausedUpstreams = new ArrayList<>();
+    private final UnreadEvents unread;
+
+    /** What continues the watches that wait until this client accepts more. */
+    private final List<Runnable> readyActions = new ArrayList<>();
 
     /**
      * The watches that have not reported their progress since the client's progress request. The
@@ -64,6 +68,7 @@ final class ClientStream {
         this.memory = memory;
         this.caller = caller;
         this.client = client;
+        this.unread = new UnreadEvents(memory);
     }
 
     ClientIdentity caller() {
@@ -100,6 +105,18 @@ final class ClientStream {
         }
     }
 
+    /** Charges a response with events; see {@link UnreadEvents#tryAdd}. */
+    boolean tryCharge(int bytes, @Nullable WatchCharge source) {
+        return unread.tryAdd(bytes, client.isReady(), source);
+    }
+
+    /** Releases the memory of the responses so far, if the client has taken them. */
+    void releaseWhatIsRead() {
+        if (client.isReady()) {
+            unread.release();
+        }
+    }
+
     void creationRequested() {
         pendingCreations++;
     }
@@ -129,23 +146,16 @@ final class ClientStream {
         }
     }
 
-    /**
-     * Reads the next message from {@code upstream} as soon as the client accepts more.
-     *
-     * @param upstream a stream from the cluster that serves only this slow client
-     */
-    void readUpstreamWhenReady(WatchUpstream upstream) {
-        if (client.isReady()) {
-            upstream.readNext();
-        } else {
-            pausedUpstreams.add(upstream);
-        }
+    /** Runs an action when a client that is not ready accepts more. */
+    void whenReady(Runnable action) {
+        readyActions.add(action);
     }
 
     void onReady() {
-        List<WatchUpstream> waiting = List.copyOf(pausedUpstreams);
-        pausedUpstreams.clear();
-        waiting.forEach(WatchUpstream::readNext);
+        releaseWhatIsRead();
+        List<Runnable> waiting = List.copyOf(readyActions);
+        readyActions.clear();
+        waiting.forEach(Runnable::run);
         readNextRequest();
     }
 
@@ -217,5 +227,10 @@ final class ClientStream {
         }
         isEnded = true;
         client.onError(status.asRuntimeException());
+    }
+
+    /** Call this when the call is over, and its unread responses are gone. */
+    void onClosed() {
+        unread.release();
     }
 }

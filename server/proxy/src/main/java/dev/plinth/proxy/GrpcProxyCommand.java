@@ -10,6 +10,7 @@ import dev.plinth.client.PlinthClient;
 import dev.plinth.client.TlsConfig;
 import dev.plinth.client.engine.EventLoops;
 import dev.plinth.client.engine.TlsFiles;
+import dev.plinth.proxy.memory.ResponseChargeInterceptor;
 import dev.plinth.server.boot.discovery.SrvEndpointFinder;
 import dev.plinth.server.boot.process.ListenAddresses;
 import dev.plinth.server.clients.api.CallMetrics;
@@ -143,7 +144,7 @@ record GrpcProxyCommand(ProxyContext context) {
                 ClientInterceptors.intercept(
                         parts.cluster().channelWithToken(),
                         new ClientIdentity.Outgoing(),
-                        new ResponseChargeInterceptor(),
+                        new ResponseChargeInterceptor(!flags.text("namespace").isEmpty()),
                         new UpstreamCallInterceptor(sendBytesMax));
         MemoryPlan plan = MemoryPlan.ofProcess();
         MemoryBudget memory =

@@ -15,6 +15,7 @@ import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.api.etcdserverpb.ResponseOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.TxnResponse;
+import dev.plinth.proxy.memory.ResponseCharge;
 import dev.plinth.server.state.apply.RequestValidator;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
@@ -70,7 +71,10 @@ final class KvProxy extends KVGrpc.KVImplBase {
                 client.onError(e);
                 return;
             }
-            if (cached != null) {
+            ResponseCharge charge = ResponseCharge.CURRENT.get();
+            // Without memory for a copy, the read goes to the cluster, where it can wait its turn.
+            if (cached != null
+                    && (charge == null || charge.tryAcquire(cached.getSerializedSize()))) {
                 client.onNext(cached);
                 client.onCompleted();
                 return;

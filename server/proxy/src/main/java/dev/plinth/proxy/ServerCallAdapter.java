@@ -7,6 +7,7 @@ import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.TxnRequest;
+import dev.plinth.proxy.memory.ResponseCharge;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.OpenCallCharge;
@@ -261,12 +262,16 @@ final class ServerCallAdapter<Q, A> extends ServerCall<Q, A> {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        // A response from the cache has no charge yet. Watches charge their events themselves.
-        if (method.getType().clientSendsOneMessage() && !responseCharge.tryGrowTo(message.size())) {
+        if (!method.getType().clientSendsOneMessage()) {
+            // Watches charge their events themselves.
+            call.sendMessage(message);
+        } else if (responseCharge.holdOrRefuse(message.size())) {
+            call.sendMessage(message);
+            // Only the encoded copy waits for the client.
+            responseCharge.shrinkTo(message.size());
+        } else {
             message.release();
-            return;
         }
-        call.sendMessage(message);
     }
 
     @Override

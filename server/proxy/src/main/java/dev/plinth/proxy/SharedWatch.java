@@ -41,14 +41,14 @@ final class SharedWatch {
     /**
      * Returns the part of a request that must be equal for two watches to be shared. The result
      * always asks for progress notifications, which {@link ClientWatch} passes on only to clients
-     * that want them. If the request asks for {@code prev_kv}, the result also allows fragments,
-     * since a member may lack the memory for a whole revision.
+     * that want them. It also allows fragments. A member may lack the memory for a whole revision,
+     * and the proxy can drop the fragments of one watch without ending their stream.
      */
     static WatchCreateRequest sharingKeyOf(WatchCreateRequest request) {
         return request.toBuilder()
                 .clearWatchId()
                 .clearStartRevision()
-                .setFragment(request.getPrevKv())
+                .setFragment(true)
                 .setProgressNotify(true)
                 .build();
     }

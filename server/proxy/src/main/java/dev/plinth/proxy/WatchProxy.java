@@ -1,10 +1,14 @@
 package dev.plinth.proxy;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.plinth.api.etcdserverpb.ResponseHeader;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.proxy.memory.UnreadEvents;
+import dev.plinth.proxy.memory.WatchCharge;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.error.EtcdError;
@@ -13,6 +17,8 @@ import io.grpc.Channel;
 import io.grpc.Status;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
+import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -32,6 +38,9 @@ import java.util.stream.Stream;
  * If a client is too slow, its watch moves back to a separate one, which is read at the client's
  * speed. If a member fails, all watches resume at another member.
  *
+ * <p>Watches whose events get no memory leave their stream, wait for memory, and resume on a new
+ * one. If one revision can never fit, they are cancelled.
+ *
  * <p>The lock of this object guards all state, including that of the classes which it uses.
  */
 final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.Owner {
@@ -42,6 +51,9 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     private static final long RETRY_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(25);
 
     private static final int PAUSE_DOUBLINGS_MAX = 6;
+
+    /** How long a stream keeps the memory for which it has waited, if no long events come. */
+    private static final long GRANT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     /**
      * The watch id of a response that belongs to no single watch: a refusal, or the response to a
@@ -58,6 +70,14 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
             return new GroupKey(watch.sharingKey(), watch.upstream().caller().requiresLeader());
         }
     }
+
+    /**
+     * Describes events that got no memory.
+     *
+     * @param bytes what they had taken by then
+     * @param revision their first revision; 0 if it is unknown
+     */
+    private record Shortage(long bytes, long revision) {}
 
     private final Channel cluster;
     private final KeyNamespace namespace;
@@ -102,7 +122,8 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
         client.disableAutoRequest();
         client.setOnReadyThreshold(WAITING_BYTES_MAX);
         client.setOnReadyHandler(() -> onReady(stream));
-        client.setOnCancelHandler(() -> end(stream, Status.CANCELLED));
+        client.setOnCancelHandler(() -> onClosed(stream));
+        client.setOnCloseHandler(() -> onClosed(stream));
         client.request(1);
         return new StreamObserver<>() {
             @Override
@@ -123,6 +144,11 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
 
     private synchronized void onReady(ClientStream stream) {
         stream.onReady();
+    }
+
+    private synchronized void onClosed(ClientStream stream) {
+        end(stream, Status.CANCELLED);
+        stream.onClosed();
     }
 
     private synchronized void end(ClientStream stream, Status status) {
@@ -208,9 +234,12 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     // ---------------------------------------------------------------- watches of the cluster
 
     private WatchUpstream upstream(ClientIdentity caller) {
-        return upstreams.computeIfAbsent(
-                caller,
-                _ -> new WatchUpstream(cluster, caller, /* isPaced= */ false, namespace, this));
+        return upstreams.computeIfAbsent(caller, _ -> newUpstream(caller, /* isPaced= */ false));
+    }
+
+    private WatchUpstream newUpstream(ClientIdentity caller, boolean isPaced) {
+        WatchCharge charge = new WatchCharge(memory, /* mayOvercommit= */ !isPaced);
+        return new WatchUpstream(cluster, caller, isPaced, namespace, charge, this);
     }
 
     /** Starts a separate watch of the cluster for a client's watch. */
@@ -316,10 +345,42 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
                 onEvents(watch, response);
             }
         }
+        chargeHeldBackEvents(upstream);
         if (upstream.isPaced()) {
-            upstream.watches().stream()
-                    .flatMap(watch -> watch.receivers().stream())
-                    .forEach(watch -> watch.stream().readUpstreamWhenReady(upstream));
+            for (SharedWatch watch : upstream.watches()) {
+                List.copyOf(watch.receivers()).forEach(receiver -> pace(upstream, receiver));
+            }
+        }
+    }
+
+    /** If the events of an incomplete revision do not fit, only their watch leaves the stream. */
+    private void chargeHeldBackEvents(WatchUpstream upstream) {
+        HeldBackEvents heldBack = upstream.heldBack();
+        if (!upstream.charge().tryKeep(heldBack.heapBytes())) {
+            Shortage shortage = new Shortage(heldBack.heapBytes(), heldBack.revision());
+            SharedWatch watch = requireNonNull(upstream.watch(heldBack.watchId()));
+            List.copyOf(watch.receivers()).forEach(receiver -> awaitMemory(receiver, shortage));
+            var _ = upstream.charge().tryKeep(/* bytes= */ 0);
+        }
+    }
+
+    /** Reads the next message of a paced stream as soon as its client accepts more. */
+    private void pace(WatchUpstream upstream, ClientWatch receiver) {
+        ClientStream stream = receiver.stream();
+        if (upstream.awaitsRevision() || stream.isReady()) {
+            upstream.readNext();
+        } else if (upstream.charge().tryPause()) {
+            stream.whenReady(upstream::readNext);
+        } else {
+            // There is no memory for what the member would send meanwhile.
+            detach(receiver);
+            stream.whenReady(() -> {
+                if (isOpen(receiver)) {
+                    WatchUpstream own = newUpstream(stream.caller(), /* isPaced= */ true);
+                    own.awaitRevision();
+                    startSeparateWatch(receiver, own);
+                }
+            });
         }
     }
 
@@ -349,34 +410,49 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
             onCancelled(watch, response);
             return;
         }
-        long revision = response.getHeader().getRevision();
+        WatchResponse whole =
+                response.getEventsCount() == 0
+                        ? response
+                        : watch.upstream().wholeRevisions(response);
+        if (whole == null) {
+            return;
+        }
         metrics.coalescedEvents().add(watch.receivers().size() - 1);
-        if (response.getEventsCount() == 0) {
+        if (whole.getEventsCount() == 0) {
+            long revision = whole.getHeader().getRevision();
             watch.advance(revision + 1, revision);
-            watch.receivers().forEach(receiver -> receiver.deliverProgress(response));
+            watch.receivers().forEach(receiver -> receiver.deliverProgress(whole));
         } else {
-            long next =
-                    response.getEvents(response.getEventsCount() - 1).getKv().getModRevision() + 1;
-            watch.advance(next, revision);
-            for (ClientWatch receiver : List.copyOf(watch.receivers())) {
-                if (watch.upstream().isPaced() || receiver.stream().isReady()) {
-                    receiver.deliver(response, next);
-                } else {
-                    // The client is too slow, so it gets a stream of its own.
-                    detach(receiver);
-                    startSeparateWatch(
-                            receiver,
-                            new WatchUpstream(
-                                    cluster,
-                                    receiver.stream().caller(),
-                                    /* isPaced= */ true,
-                                    namespace,
-                                    this));
-                }
-            }
+            deliver(watch, whole);
         }
         if (!watch.receivers().isEmpty()) {
             mergeIntoOlder(watch);
+        }
+    }
+
+    private void deliver(SharedWatch watch, WatchResponse response) {
+        WatchUpstream upstream = watch.upstream();
+        long next = response.getEvents(response.getEventsCount() - 1).getKv().getModRevision() + 1;
+        watch.advance(next, response.getHeader().getRevision());
+        int bytes = response.getSerializedSize();
+        if (upstream.isPaced() || bytes > UnreadEvents.SHORT_BYTES_MAX) {
+            upstream.charge().endGrant();
+        }
+        List<ClientWatch> receivers = List.copyOf(watch.receivers());
+        for (ClientWatch receiver : receivers) {
+            ClientStream stream = receiver.stream();
+            if (!upstream.isPaced() && !stream.isReady()) {
+                // The client is too slow, so it gets a stream of its own.
+                detach(receiver);
+                startSeparateWatch(receiver, newUpstream(stream.caller(), /* isPaced= */ true));
+            } else if (stream.tryCharge(
+                    bytes, receiver == receivers.getLast() ? upstream.charge() : null)) {
+                receiver.deliver(response, next);
+                stream.releaseWhatIsRead();
+            } else {
+                long first = response.getEvents(0).getKv().getModRevision();
+                awaitMemory(receiver, new Shortage(bytes, first));
+            }
         }
     }
 
@@ -418,7 +494,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
         WatchUpstream upstream = watch.upstream();
         leaveGroup(watch);
         if (response.getCompactRevision() == 0) {
-            upstream.forget(watch);
+            var _ = upstream.forget(watch);
         } else {
             // The member keeps a compacted watch until it is cancelled, and would not respond to
             // progress requests meanwhile.
@@ -427,22 +503,27 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
         // A shared watch with n receivers has saved n - 1 watches at the cluster. Subtract those.
         metrics.coalescedWatches().add(1 - watch.receivers().size());
         for (ClientWatch receiver : watch.receivers()) {
-            ClientStream stream = receiver.stream();
             receiver.setSource(null);
-            stream.remove(receiver);
-            // As from a member: a refused watch has no id, and the first response says "created".
-            boolean isRefused = !receiver.isAnnounced() && response.getWatchId() == NO_ID;
-            stream.send(
-                    response.toBuilder()
-                            .setCreated(!receiver.isAnnounced())
-                            .setWatchId(isRefused ? NO_ID : receiver.id())
-                            .build());
-            if (!receiver.isAnnounced()) {
-                stream.creationEnded();
-            }
+            sendCancellation(receiver, response);
         }
         watch.receivers().clear();
         endIfEmpty(upstream);
+    }
+
+    /** Removes a client watch that has no source, and tells its client why. */
+    private static void sendCancellation(ClientWatch watch, WatchResponse response) {
+        ClientStream stream = watch.stream();
+        stream.remove(watch);
+        // As from a member: a refused watch has no id, and the first response says "created".
+        boolean isRefused = !watch.isAnnounced() && response.getWatchId() == NO_ID;
+        stream.send(
+                response.toBuilder()
+                        .setCreated(!watch.isAnnounced())
+                        .setWatchId(isRefused ? NO_ID : watch.id())
+                        .build());
+        if (!watch.isAnnounced()) {
+            stream.creationEnded();
+        }
     }
 
     @Override
@@ -453,27 +534,44 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
 
     private synchronized void onBroken(WatchUpstream upstream, Status status) {
         upstreams.remove(upstream.caller(), upstream);
+        Shortage shortage = new Shortage(upstream.refusedBytes(), upstream.heldBack().revision());
         List<SharedWatch> remaining = upstream.end();
         if (remaining.isEmpty()) {
             return;
         }
+        List<ClientWatch> receivers = new ArrayList<>();
+        for (SharedWatch watch : remaining) {
+            leaveGroup(watch);
+            metrics.coalescedWatches().add(1 - watch.receivers().size());
+            receivers.addAll(watch.receivers());
+        }
+        receivers.forEach(receiver -> receiver.setSource(null));
+        if (shortage.bytes() == 0) {
+            retryOrEnd(receivers, upstream.caller(), status);
+        } else if (remaining.size() > 1 && shortage.bytes() > memory.callBytesMax()) {
+            // A message that is not decoded does not say whose it is. Halving finds its watch.
+            int half = receivers.size() / 2;
+            resumeOnNewStreams(receivers.subList(0, half));
+            resumeOnNewStreams(receivers.subList(half, receivers.size()));
+        } else {
+            byCaller(receivers)
+                    .forEach(watches -> awaitMemory(watches, upstream.isPaced(), shortage));
+        }
+    }
+
+    private void retryOrEnd(List<ClientWatch> receivers, ClientIdentity opener, Status status) {
         boolean canRetry = canRetry(status);
         long pause =
                 failures == 0 ? 0 : RETRY_PAUSE_NANOS << Math.min(failures, PAUSE_DOUBLINGS_MAX);
         failures++;
-        for (SharedWatch watch : remaining) {
-            leaveGroup(watch);
-            metrics.coalescedWatches().add(1 - watch.receivers().size());
-            for (ClientWatch receiver : watch.receivers()) {
-                receiver.setSource(null);
-                ClientStream stream = receiver.stream();
-                // The cluster has rejected only the identity that opened the stream. Clients with
-                // other identities just shared the stream, so they may retry.
-                if (canRetry || !stream.caller().equals(upstream.caller())) {
-                    scheduler.schedule(pause, () -> resume(receiver));
-                } else {
-                    scheduler.schedule(/* delayNanos= */ 0, () -> end(stream, status));
-                }
+        for (ClientWatch receiver : receivers) {
+            ClientStream stream = receiver.stream();
+            // The cluster has rejected only the identity that opened the stream. Clients with other
+            // identities just shared the stream, so they may retry.
+            if (canRetry || !stream.caller().equals(opener)) {
+                scheduler.schedule(pause, () -> resume(receiver));
+            } else {
+                scheduler.schedule(/* delayNanos= */ 0, () -> end(stream, status));
             }
         }
     }
@@ -489,9 +587,88 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     }
 
     private synchronized void resume(ClientWatch watch) {
-        ClientStream stream = watch.stream();
-        if (!stream.isEnded() && stream.watches().get(watch.id()) == watch) {
-            startSeparateWatch(watch, upstream(stream.caller()));
+        if (isOpen(watch)) {
+            startSeparateWatch(watch, upstream(watch.stream().caller()));
+        }
+    }
+
+    private static boolean isOpen(ClientWatch watch) {
+        return !watch.stream().isEnded() && watch.stream().watches().get(watch.id()) == watch;
+    }
+
+    // ---------------------------------------------------------------- lack of memory
+
+    private static Collection<List<ClientWatch>> byCaller(List<ClientWatch> watches) {
+        return watches.stream()
+                .collect(Collectors.groupingBy(watch -> watch.stream().caller()))
+                .values();
+    }
+
+    private void resumeOnNewStreams(List<ClientWatch> watches) {
+        for (List<ClientWatch> group : byCaller(watches)) {
+            WatchUpstream upstream =
+                    newUpstream(group.getFirst().stream().caller(), /* isPaced= */ false);
+            group.forEach(watch -> startSeparateWatch(watch, upstream));
+        }
+    }
+
+    private void awaitMemory(ClientWatch watch, Shortage shortage) {
+        detach(watch);
+        awaitMemory(List.of(watch), /* isPaced= */ true, shortage);
+    }
+
+    /** Resumes watches of one identity on a new stream, as soon as that has its memory. */
+    private void awaitMemory(List<ClientWatch> watches, boolean isPaced, Shortage shortage) {
+        WatchCharge charge = new WatchCharge(memory, /* mayOvercommit= */ !isPaced);
+        charge.awaitGrant(
+                shortage.bytes(),
+                () -> scheduler.schedule(0, () -> onGranted(watches, isPaced, charge)),
+                reason -> scheduler.schedule(0, () -> onRefused(watches, shortage, reason)));
+    }
+
+    private synchronized void onGranted(
+            List<ClientWatch> watches, boolean isPaced, WatchCharge charge) {
+        List<ClientWatch> open = watches.stream().filter(WatchProxy::isOpen).toList();
+        if (open.isEmpty()) {
+            charge.close();
+            return;
+        }
+        ClientIdentity caller = open.getFirst().stream().caller();
+        WatchUpstream upstream =
+                new WatchUpstream(cluster, caller, isPaced, namespace, charge, this);
+        upstream.awaitRevision();
+        open.forEach(watch -> startSeparateWatch(watch, upstream));
+        endGrantLater(charge);
+    }
+
+    private void endGrantLater(WatchCharge charge) {
+        scheduler.schedule(
+                GRANT_NANOS,
+                () -> {
+                    if (!charge.tryEndGrant()) {
+                        endGrantLater(charge);
+                    }
+                });
+    }
+
+    /**
+     * Cancels watches as compacted, as a member does. After any other cancellation, clients would
+     * watch from the same revision again.
+     */
+    private synchronized void onRefused(
+            List<ClientWatch> watches, Shortage shortage, RefusedException reason) {
+        for (ClientWatch watch : watches) {
+            if (isOpen(watch)) {
+                long lost = Math.max(shortage.revision(), watch.nextRevision());
+                sendCancellation(
+                        watch,
+                        WatchResponse.newBuilder()
+                                .setHeader(latestHeader)
+                                .setCanceled(true)
+                                .setCompactRevision(lost + 1)
+                                .setCancelReason(ErrorMapping.goClientText(reason))
+                                .build());
+            }
         }
     }
 }

@@ -6,7 +6,9 @@ import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchProgressRequest;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
-import dev.plinth.api.mvccpb.Event;
+import dev.plinth.proxy.memory.ArrivalMeter;
+import dev.plinth.proxy.memory.WatchCharge;
+import dev.plinth.server.clients.encoding.RequestItems;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -46,11 +48,12 @@ final class WatchUpstream {
     /** The watches that the cluster has not created yet, in the order of the requests. */
     private final Deque<SharedWatch> pending = new ArrayDeque<>();
 
-    /**
-     * Events from fragments whose revision may continue in the next fragment. Only the call's
-     * listener uses this list.
-     */
-    private final List<Event> heldBackEvents = new ArrayList<>();
+    private final HeldBackEvents heldBack = new HeldBackEvents();
+    private final WatchCharge charge;
+    private final ArrivalMeter meter;
+
+    /** Whether to read on until a revision is complete, even if the client is not ready. */
+    private boolean awaitsRevision;
 
     private long lastId;
 
@@ -67,18 +70,22 @@ final class WatchUpstream {
      *
      * @param caller determines the permissions
      * @param isPaced whether to read each message only after {@link #readNext}
+     * @param charge is closed with the stream
      */
     WatchUpstream(
             Channel cluster,
             ClientIdentity caller,
             boolean isPaced,
             KeyNamespace namespace,
+            WatchCharge charge,
             Owner owner) {
         this.caller = caller;
         this.isPaced = isPaced;
         this.namespace = namespace;
+        this.charge = charge;
+        this.meter = new ArrivalMeter(caller.newContext(), RequestItems.DECODED_BYTES, charge);
         this.call =
-                caller.newCall(
+                meter.newCall(
                         cluster,
                         WatchGrpc.getWatchMethod(),
                         CallOptions.DEFAULT.withWaitForReady());
@@ -86,11 +93,8 @@ final class WatchUpstream {
                 new ClientCall.Listener<>() {
                     @Override
                     public void onMessage(WatchResponse response) {
-                        WatchResponse whole = wholeRevisions(response);
-                        if (whole != null) {
-                            owner.onResponse(WatchUpstream.this, namespace.withoutPrefix(whole));
-                        }
-                        if (!isPaced || whole == null) {
+                        owner.onResponse(WatchUpstream.this, namespace.withoutPrefix(response));
+                        if (!isPaced) {
                             call.request(1);
                         }
                     }
@@ -104,37 +108,36 @@ final class WatchUpstream {
         call.request(1);
     }
 
-    /**
-     * Returns a response with only whole revisions, and keeps the remaining events in {@link
-     * #heldBackEvents}. A client's watch only remembers the next revision that it needs, so it
-     * could not resume in the middle of one. No other events come between the fragments of a
-     * response. Returns null if no revision is complete yet.
-     */
-    private @Nullable WatchResponse wholeRevisions(WatchResponse response) {
-        if (response.getEventsCount() == 0) {
-            // A member that gives up in the middle of a revision cancels the watch.
-            heldBackEvents.clear();
-            return response;
-        }
-        if (heldBackEvents.isEmpty() && !response.getFragment()) {
-            return response;
-        }
-        heldBackEvents.addAll(response.getEventsList());
-        int end = heldBackEvents.size();
-        if (response.getFragment()) {
-            long lastRevision = heldBackEvents.getLast().getKv().getModRevision();
-            if (heldBackEvents.getFirst().getKv().getModRevision() == lastRevision) {
-                return null;
-            }
-            while (heldBackEvents.get(end - 1).getKv().getModRevision() == lastRevision) {
-                end--;
-            }
-        }
-        List<Event> complete = heldBackEvents.subList(0, end);
-        WatchResponse whole =
-                response.toBuilder().clearFragment().clearEvents().addAllEvents(complete).build();
-        complete.clear();
+    /** See {@link HeldBackEvents#wholeRevisions}. */
+    @Nullable WatchResponse wholeRevisions(WatchResponse response) {
+        WatchResponse whole = heldBack.wholeRevisions(response);
+        awaitsRevision = whole == null;
         return whole;
+    }
+
+    HeldBackEvents heldBack() {
+        return heldBack;
+    }
+
+    WatchCharge charge() {
+        return charge;
+    }
+
+    /**
+     * If the stream has ended because a message got no memory, what that message and the events
+     * that are held back had taken by then. Otherwise 0.
+     */
+    long refusedBytes() {
+        return meter.refusedBytes() == 0 ? 0 : meter.refusedBytes() + heldBack.heapBytes();
+    }
+
+    /** Makes sure that a watch which has waited gets a revision before it waits again. */
+    void awaitRevision() {
+        awaitsRevision = true;
+    }
+
+    boolean awaitsRevision() {
+        return awaitsRevision;
     }
 
     ClientIdentity caller() {
@@ -148,6 +151,7 @@ final class WatchUpstream {
     /** Requests the next message if the stream is paced. */
     void readNext() {
         if (isPaced && !isEnded) {
+            charge.endPause();
             call.request(1);
         }
     }
@@ -180,13 +184,16 @@ final class WatchUpstream {
         return List.copyOf(watches.values());
     }
 
-    /** Removes a watch that the cluster has ended. */
-    void forget(SharedWatch watch) {
-        watches.remove(watch.id());
+    /** Removes a watch without telling the cluster. Returns whether it was on this stream. */
+    boolean forget(SharedWatch watch) {
+        if (heldBack.watchId() == watch.id()) {
+            heldBack.clear();
+        }
+        return watches.remove(watch.id()) != null;
     }
 
     void cancelWatch(SharedWatch watch) {
-        if (watches.remove(watch.id()) != null && !isEnded) {
+        if (forget(watch) && !isEnded) {
             call.sendMessage(
                     WatchRequest.newBuilder()
                             .setCancelRequest(
@@ -219,6 +226,8 @@ final class WatchUpstream {
         if (!isEnded) {
             isEnded = true;
             call.cancel("no watch is left", null);
+            heldBack.clear();
+            charge.close();
         }
         List<SharedWatch> remaining = new ArrayList<>(watches.values());
         watches.clear();

@@ -7,6 +7,7 @@ import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.api.mvccpb.Event;
 import dev.plinth.api.mvccpb.KeyValue;
+import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,6 +52,22 @@ final class PlayedWatches extends WatchGrpc.WatchImplBase {
         /** The same, as a fragment that another one follows. */
         void fragment(long revision, long id, long... revisions) {
             send(answer(revision, id).setFragment(true), revisions);
+        }
+
+        /** Sends one change with a value of this length, unless the proxy has ended the stream. */
+        void changedTo(int valueBytes, long revision, long id, boolean isFragment) {
+            if (((ServerCallStreamObserver<WatchResponse>) responses).isCancelled()) {
+                return;
+            }
+            KeyValue.Builder pair =
+                    KeyValue.newBuilder()
+                            .setModRevision(revision)
+                            .setValue(ByteString.copyFrom(new byte[valueBytes]));
+            responses.onNext(
+                    answer(revision, id)
+                            .setFragment(isFragment)
+                            .addEvents(Event.newBuilder().setKv(pair))
+                            .build());
         }
 
         private void send(WatchResponse.Builder response, long... revisions) {
