@@ -1,5 +1,6 @@
 package dev.plinth.server.sim.admission;
 
+import java.util.concurrent.atomic.AtomicBoolean;
 import dev.plinth.server.clients.activity.Origin;
 import dev.plinth.server.clients.api.Services;
 import dev.plinth.server.clients.budget.MemoryBudget;
@@ -115,7 +116,7 @@ final class ClientPort {
                         new UnreadResponses(memory.limitBytes() / UNREAD_BUDGET_PARTS),
                         new FlowCache(),
                         new AtomicLong(),
-                        new AtomicInteger());
+                        new AtomicInteger(), new AtomicBoolean());
         clients.add(client);
         return new Connection(this, client, new AtomicLong());
     }
