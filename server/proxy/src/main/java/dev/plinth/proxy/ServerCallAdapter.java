@@ -10,13 +10,11 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.proxy.memory.ResponseCharge;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.Client;
-import dev.plinth.server.clients.call.OpenCallCharge;
+import dev.plinth.server.clients.call.MainStoreCalls;
 import dev.plinth.server.clients.call.RequestReader;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.encoding.RequestDecoder;
 import dev.plinth.server.clients.encoding.RequestItems;
-import dev.plinth.server.clients.policy.CallQuota;
-import dev.plinth.server.clients.policy.LargeCallQuota;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.EncodableMessage;
@@ -120,10 +118,14 @@ final class ServerCallAdapter<Q, A> extends ServerCall<Q, A> {
 
     /** Returns the methods of the services, in the form in which the transport serves them. */
     static List<ServedMethod> methods(List<ServerServiceDefinition> services, MemoryBudget memory) {
-        CallQuota quota = new LargeCallQuota(memory);
         return services.stream()
                 .flatMap(service -> service.getMethods().stream())
-                .map(method -> OpenCallCharge.wrapLarge(served(method, memory), quota))
+                .map(method ->
+                        MainStoreCalls.wrap(
+                                served(method, memory),
+                                memory,
+                                /* callers= */ null,
+                                /* exempt= */ null))
                 .toList();
     }
 

@@ -6,7 +6,6 @@ import dev.plinth.api.v3lockpb.LockGrpc;
 import dev.plinth.server.clients.budget.OpenCallMemory;
 import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.policy.CallQuota;
-import dev.plinth.server.clients.policy.LargeCallQuota;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.ServedMethod;
 import dev.plinth.server.state.result.RefusedException;
@@ -71,16 +70,6 @@ public final class OpenCallCharge implements Runnable {
         Method charged = Method.of(method, exempt);
         return new ServedMethod(
                 method.descriptor(), call -> charged.start(call, quota, /* refusal= */ null));
-    }
-
-    /**
-     * Wraps a method of the proxy with {@link MainStoreCalls}.
-     *
-     * @param quota a {@link LargeCallQuota}, whose budget is charged for calls of all sizes
-     */
-    public static ServedMethod wrapLarge(ServedMethod method, CallQuota quota) {
-        return MainStoreCalls.wrap(
-                method, ((LargeCallQuota) quota).memory(), /* callers= */ null, /* exempt= */ null);
     }
 
     /** A method whose calls are charged. */
