@@ -22,8 +22,11 @@ package dev.plinth.server.memory;
  * @param hasKeyspaces whether the pools of keyspaces are in use, which makes others smaller
  */
 public record MemoryPlan(long heapBytes, boolean hasKeyspaces) {
-    /** The JVM's code, classes and threads, and the survivor space that is always empty. */
-    static final long PROCESS_BYTES = 70L << 20;
+    /**
+     * The JVM's code, classes, compilers and threads, and the survivor space that is always empty.
+     * A new process needs half of this, and one that has served every kind of call all of it.
+     */
+    static final long PROCESS_BYTES = 86L << 20;
 
     /** The heap for the member's own structures, and for objects that are about to be freed. */
     static final long OWN_BYTES = 8L << 20;
@@ -260,7 +263,7 @@ public record MemoryPlan(long heapBytes, boolean hasKeyspaces) {
 
     /** The largest default for the backup's buffer. It leaves a small container its key index. */
     public long backupBufferBytesMax() {
-        return Math.max(8L << 20, heapBytes - (65L << 20));
+        return Math.max(8L << 20, heapBytes - (81L << 20));
     }
 
     /**

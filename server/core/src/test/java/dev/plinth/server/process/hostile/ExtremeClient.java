@@ -189,7 +189,11 @@ final class ExtremeClient implements AutoCloseable {
         Status status = end.get(RESPONSE_MILLIS, TimeUnit.MILLISECONDS);
         String text = Objects.requireNonNullElse(status.getDescription(), "");
         assertThat(text.length()).as("length of the error").isLessThan(Call.ERROR_CHARS_MAX + 100);
-        if (isTooLong && status.getCode() != Status.Code.UNIMPLEMENTED) {
+        // A keyspace refuses the cluster's methods before it looks at the login.
+        boolean isOffered =
+                status.getCode() != Status.Code.UNIMPLEMENTED
+                        && !text.contains("is not available in a keyspace");
+        if (isTooLong && isOffered) {
             assertThat(text).as("without a login").isEqualTo(EtcdError.USER_NAME_EMPTY.text());
         }
         return status.getCode() + " " + text.substring(0, Math.min(text.length(), 120));
