@@ -49,6 +49,9 @@ class DocumentNamesTest {
         for (String text : CODE.values()) {
             WORD.matcher(text).results().forEach(word -> WORDS.add(word.group()));
         }
+        // The names of alerts look like those of classes.
+        String alerts = Files.readString(TOP.resolve("docs/monitoring/alerts.yml"));
+        WORD.matcher(alerts).results().forEach(word -> WORDS.add(word.group()));
         assertThat(WORDS).hasSizeGreaterThan(1000);
     }
 

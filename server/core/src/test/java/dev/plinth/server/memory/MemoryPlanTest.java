@@ -152,9 +152,9 @@ final class MemoryPlanTest {
 
     @ParameterizedTest
     @CsvSource({
-        "256, 88, 34, 20, 9011",
-        "512, 116, 47, 123, 11878",
-        "4096, 1012, 506, 1085, 32384"
+        "256, 88, 34, 12, 9011",
+        "512, 116, 47, 115, 11878",
+        "4096, 1012, 506, 1077, 32384"
     })
     void sizesAreThoseOfTheManual(
             long containerMiB, long heapMiB, long budgetMiB, long indexMiB, int txnItems) {
@@ -179,7 +179,7 @@ final class MemoryPlanTest {
 
     @Test
     void heapThatCannotFillLeavesRoomForTheIndex() {
-        assertThat(new MemoryPlan(8L << 30).indexBytes(4L << 30, 0) / MIB).isEqualTo(477);
+        assertThat(new MemoryPlan(8L << 30).indexBytes(4L << 30, 0) / MIB).isEqualTo(469);
     }
 
     @Test
