@@ -107,7 +107,7 @@ final class MainStoreCallsTest {
     void callsWithoutALoginLeaveRoomForUsersLoginsAndHealthChecks() {
         around.enableAuth();
         Headers root = around.headersOf("root");
-        around.member.appliedIndex += 2;
+        around.member.appliedIndex = around.member.appliedIndex() + 2;
 
         assertThat(flood(WATCH, Headers.NONE)).contains(NO_MEMORY, "without a login");
         assertThat(flood(PUT, Headers.of(List.of("token", "future.999999"))))
@@ -137,7 +137,7 @@ final class MainStoreCallsTest {
     void manyCallsOfUsersDoNotRefuseACallWithoutALogin() {
         around.enableAuth();
         Headers root = around.headersOf("root");
-        around.member.appliedIndex += 2;
+        around.member.appliedIndex = around.member.appliedIndex() + 2;
         for (int i = 0; i < 2000; i++) {
             var _ = open(WATCH, root);
         }
