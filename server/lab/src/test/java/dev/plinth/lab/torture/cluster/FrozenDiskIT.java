@@ -31,7 +31,7 @@ class FrozenDiskIT {
         try {
             disk = new FreezableDisk(folder.resolve("disk"));
         } catch (IOException e) {
-            abort(e.getMessage());
+            disk = abort(e.getMessage());
         }
         List<String> shell = List.of("/bin/sh", "-c", SCRIPT, disk.mountPoint().toString());
         reaper = new ProcessReaper();

@@ -1,6 +1,5 @@
 package dev.plinth.server.sim.admission;
 
-import java.util.concurrent.atomic.AtomicBoolean;
 import dev.plinth.server.clients.activity.Origin;
 import dev.plinth.server.clients.api.Services;
 import dev.plinth.server.clients.budget.MemoryBudget;
@@ -30,6 +29,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.random.RandomGenerator;
@@ -116,7 +116,8 @@ final class ClientPort {
                         new UnreadResponses(memory.limitBytes() / UNREAD_BUDGET_PARTS),
                         new FlowCache(),
                         new AtomicLong(),
-                        new AtomicInteger(), new AtomicBoolean());
+                        new AtomicInteger(),
+                        new AtomicBoolean());
         clients.add(client);
         return new Connection(this, client, new AtomicLong());
     }
