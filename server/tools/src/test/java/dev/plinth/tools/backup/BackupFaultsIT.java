@@ -129,6 +129,9 @@ class BackupFaultsIT {
             tool("restore", "--data-dir=" + dir.resolve("drill"), "--initial-cluster-token=drill")
                     .succeeded();
             backUpAndStop("drill", "drill");
+            // Its heartbeat, which is otherwise due within a minute, shows that it has outlived the
+            // restore. Without one, the drill looks exactly like the successor of a lost cluster.
+            production.stop();
         }
         CommandRun run = tool("get", "key");
         assertThat(run.stdout()).doesNotContain("drill");
