@@ -185,6 +185,8 @@ def new_machines(network):
         process.await_serving()
     operator.type(MIGRATION.block("Data of the v2 API", 0))
     assert json.loads((operator.machine.home / "v2-keys.json").read_text())["node"]["dir"]
+    findings = operator.type(MIGRATION.block("Members with different voters", 0))
+    assert "disagree" not in findings, findings
     writers = network.closes(Writers(lambda name: put(operator.members[hash(name) % 3], name)))
 
     def replace_leader(new, program):
