@@ -739,7 +739,7 @@
       </activation>
       <properties>
         <it.tags>any() | none()</it.tags>
-        <!-- As in .ci/release: the optimizing compiler, but only the first calls of the warm-up. -->
+        <!-- As in .ci/release: the optimizing compiler, but no warm-up before a take-over. -->
         <it.compiler>-Dplinth.warmUp.millicores=1000</it.compiler>
         <skip.unit.tests>true</skip.unit.tests>
         <early.class.archive.phase>pre-integration-test</early.class.archive.phase>

@@ -147,8 +147,8 @@ readinessProbe:
   timeoutSeconds: 5
   failureThreshold: 3
 
-# A restarted voter is ready only once it is warm, unless no other voter is. An update then takes up to two minutes more
-# for each pod, so raise the timeout of helm's --wait.
+# A restarted voter warms up, and is ready only once it is warm, unless no other voter is. An update then takes up to two
+# minutes more for each pod, so raise the timeout of helm's --wait.
 waitForWarmUp: false
 
 # A deleted pod stops at once, unless the quorum needs it. Then it keeps running for up to this time.

@@ -6,6 +6,8 @@
 {{- $passwordSecret := include "plinth.passwordSecret" . -}}
 {{- range $role := ternary (list "voter" "replica") (list "voter") (gt (int .Values.readReplicaCount) 0) }}
 {{- $isReplica := eq $role "replica" }}
+{{- /* A warm voter does not help the clients of the replicas' Service. */}}
+{{- $waitsForWarmUp := and (not (empty $.Values.waitForWarmUp)) (not $isReplica) }}
 {{- $restores := and ($backup.restore).enabled (not $isReplica) }}
 {{- with $ }}
 ---
@@ -110,6 +112,9 @@ spec:
             {{- if $passwordSecret }}
             - --root-password-file=/etc/plinth/auth/root-password
             {{- end }}
+            {{- if $waitsForWarmUp }}
+            - --warm-up=true
+            {{- end }}
             {{- if .Values.autopilot }}
             - --autopilot
             {{- end }}
@@ -146,9 +151,8 @@ spec:
             {{- range include "plinth.keyspacePorts" . | fromJsonArray }}
             - {name: keyspace-{{ . }}, containerPort: {{ . }}}
             {{- end }}
-          {{- /* A warm voter does not help the clients of the replicas' Service. */}}
           {{- /* A member can serve with a hung disk. Rolling updates and evictions must not count on it. */}}
-          {{- $ready := ternary "/readyz?disk_stall&prefer_warm" "/readyz?disk_stall" (and (not (empty .Values.waitForWarmUp)) (not $isReplica)) }}
+          {{- $ready := ternary "/readyz?disk_stall&prefer_warm" "/readyz?disk_stall" $waitsForWarmUp }}
           {{- range $probe, $path := dict "startupProbe" "/livez" "livenessProbe" "/livez" "readinessProbe" $ready }}
           {{ $probe }}:
             {{- merge (dict "httpGet" (dict "path" $path "port" "metrics")) (get $.Values $probe) | toYaml | nindent 12 }}

@@ -199,7 +199,7 @@ final class ServerProcess {
     /** No client waits for this process yet, so it leaves the cores to the one that serves. */
     private void warmUpBesideOldProcess(WarmUp warmUp, BooleanSupplier hasOldProcessEnded)
             throws IOException {
-        if (warmUp.warmUpState().isWarm()) {
+        if (!warmUp.runsBeforeTakeOver()) {
             // A flag or a limit has turned the warm-up off. The take-over should then be quick.
             DryRunStart.run(clock, log);
             return;

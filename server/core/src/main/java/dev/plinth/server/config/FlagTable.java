@@ -412,9 +412,10 @@ public final class FlagTable {
                         + " up to half of the heap. 0 means no limit, also for keys and leases.");
         bool(
                 "warm-up",
-                "true",
+                AUTO,
                 "After a start, use spare CPU time to get the code optimized, with calls to"
-                        + " scratch members in memory.");
+                        + " scratch members in memory. auto means only before a take-over, or with"
+                        + " --wait-for-warm-up.");
         duration(
                 "wait-for-warm-up",
                 "0s",

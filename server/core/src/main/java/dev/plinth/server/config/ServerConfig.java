@@ -39,9 +39,17 @@ public record ServerConfig(
         boolean isCompatFixed,
         FeatureGates gates,
         FlagValues flags) {
-    /** Whether a standalone server warms up. */
-    public boolean warmsUp() {
-        return flags.bool("warm-up");
+    /** Whether a standalone server warms up while the process that it replaces still serves. */
+    public boolean warmsUpBeforeTakeOver() {
+        return flags.isAuto("warm-up") || flags.bool("warm-up");
+    }
+
+    /**
+     * Whether a standalone server warms up beside its own member. That costs more CPU time than
+     * most members need in an hour, so the operator must ask for it or wait for it.
+     */
+    public boolean warmsUpAfterStart() {
+        return flags.isAuto("warm-up") ? warmUpWaitNanos() > 0 : flags.bool("warm-up");
     }
 
     /**

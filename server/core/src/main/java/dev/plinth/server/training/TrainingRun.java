@@ -143,7 +143,7 @@ public final class TrainingRun {
         // calls of the warm-up. The rest of the warm-up is turned off, because it would compete
         // with the load.
         System.setProperty(WarmUp.MILLICORES_PROPERTY, "0");
-        List<String> command = new ArrayList<>(List.of("server"));
+        List<String> command = new ArrayList<>(List.of("server", "--warm-up=true"));
         command.addAll(alone.flags(folder + "/alone", folder, List.of(alone)));
         new Thread(() -> Main.main(command.toArray(String[]::new)), "main").start();
 

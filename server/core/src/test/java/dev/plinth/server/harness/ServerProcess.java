@@ -26,10 +26,6 @@ import org.jspecify.annotations.Nullable;
  * outputs can be compared directly.
  */
 public final class ServerProcess implements AutoCloseable {
-    /** With one core, a member skips its warm-up, which is half of what its start costs. */
-    public static final Map<String, String> WITHOUT_WARM_UP =
-            Map.of("PLINTH_SERVER_OPTS", "-XX:ActiveProcessorCount=1");
-
     /** Generous, because campaigns run at the lowest priority. */
     private static final Duration START_LIMIT = Duration.ofMinutes(5);
 

@@ -30,7 +30,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
@@ -75,8 +74,7 @@ class OlderVersionsIT {
         int peer = LoopbackPorts.free();
         try (ServerProcess etcd = ServerProcess.etcd(dir.resolve("etcd"), flags(etcdPeer));
                 ServerProcess plinth =
-                        ServerProcess.plinthIn(
-                                Sizes.of(ServerProcess.WITHOUT_WARM_UP, Map.of()),
+                        ServerProcess.plinth(
                                 dir.resolve("plinth"),
                                 flags(peer, "--compat-version=" + version))) {
             assumeTrue(Http.get(etcd, "/version").contains("\"etcdserver\":\"3.5."));

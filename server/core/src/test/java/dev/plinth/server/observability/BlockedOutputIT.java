@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.harness.CommandRun;
 import dev.plinth.server.harness.LoopbackPorts;
-import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.walio.peers.Launcher;
 import dev.plinth.walio.peers.Sizes;
 import java.io.BufferedReader;
@@ -171,7 +170,6 @@ class BlockedOutputIT {
                         .redirectError(rest);
         List<String> command = builder.command();
         Map<String, String> environment = builder.environment();
-        environment.putAll(Sizes.of(ServerProcess.WITHOUT_WARM_UP, Map.of()));
         switch (output) {
             case STDERR -> builder.redirectError(pipe.toFile());
             case STDOUT -> {

@@ -77,8 +77,9 @@ class ChartValuesIT {
     @Test
     void onlyVotersWaitForTheWarmUp() {
         assertThat(helm("template", "readReplicaCount=1").succeeded().stdout())
-                .doesNotContain("prefer_warm");
+                .doesNotContain("prefer_warm", "--warm-up");
         assertThat(helm("template", "readReplicaCount=1,waitForWarmUp=true").succeeded().stdout())
+                .containsOnlyOnce("- --warm-up=true\n")
                 .containsOnlyOnce("path: /readyz?disk_stall&prefer_warm\n")
                 .containsOnlyOnce("path: /readyz?disk_stall\n");
     }

@@ -122,9 +122,7 @@ record LocalCluster(Path folder, List<MemberProcess> members) {
     void up(String launcher, List<String> flags) throws IOException, InterruptedException {
         for (MemberProcess member : members) {
             if (!member.isRunning()) {
-                // Leave out the warm-up: the members share the cores, and each would compile for
-                // half a minute.
-                member.start(List.of(launcher, "server", "--warm-up=false"), members, flags);
+                member.start(List.of(launcher, "server"), members, flags);
                 Files.writeString(pidFile(member), Long.toString(member.pid()));
             }
         }

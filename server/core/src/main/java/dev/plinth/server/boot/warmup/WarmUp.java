@@ -33,6 +33,9 @@ import org.jspecify.annotations.Nullable;
  *   <li>The <em>full warm-up</em> gets these methods compiled by C2. It begins once the member
  *       runs, and uses only the spare CPU time that {@link IdleCpuDetector} finds.
  * </ol>
+ *
+ * <p>By default, a process takes neither step beside its own member, and counts as warm from its
+ * start. It then only runs the full warm-up before a take-over.
  */
 public final class WarmUp {
     /**
@@ -96,22 +99,25 @@ public final class WarmUp {
     /**
      * Which steps this process takes.
      *
+     * @param hasFullWarmUp whether the full warm-up runs beside this process's member, unless it
+     *     has run before a take-over
      * @param seemsAlone whether the flags describe a cluster of one member
      */
-    record Plan(boolean hasFirstCalls, boolean hasFullWarmUp, boolean seemsAlone) {
+    record Plan(
+            boolean hasFirstCalls,
+            boolean hasFullWarmUp,
+            boolean runsBeforeTakeOver,
+            boolean seemsAlone) {
         static Plan of(ServerConfig config, @Nullable Integer millicores, boolean isRestart) {
-            if (!config.warmsUp() || millicores == null) {
-                return new Plan(
-                        /* hasFirstCalls= */ false,
-                        /* hasFullWarmUp= */ false,
-                        /* seemsAlone= */ true);
-            }
+            boolean isAllowed = millicores != null;
+            boolean hasCpuTime = millicores != null && millicores >= MILLICORES_MIN;
             // A restart keeps two cores busy with reading the files and compiling the code for
             // that. Clients wait for the restart, so the first calls then need two more cores.
-            int cores = Runtime.getRuntime().availableProcessors();
+            boolean hasIdleCore = Runtime.getRuntime().availableProcessors() >= (isRestart ? 4 : 2);
             return new Plan(
-                    /* hasFirstCalls= */ cores >= (isRestart ? 4 : 2),
-                    /* hasFullWarmUp= */ millicores >= MILLICORES_MIN,
+                    /* hasFirstCalls= */ config.warmsUpAfterStart() && isAllowed && hasIdleCore,
+                    /* hasFullWarmUp= */ config.warmsUpAfterStart() && hasCpuTime,
+                    /* runsBeforeTakeOver= */ config.warmsUpBeforeTakeOver() && hasCpuTime,
                     /* seemsAlone= */ !config.cluster().isExisting()
                             && config.cluster().initial().urlsByName().size() == 1);
         }
@@ -154,9 +160,15 @@ public final class WarmUp {
         return warmUpState;
     }
 
+    /** Whether the flags and the limits allow {@link #runBesideOldProcess}. */
+    public boolean runsBeforeTakeOver() {
+        return plan.runsBeforeTakeOver();
+    }
+
     /**
      * Warms up fully before a take-over, and returns when the process is warm, which is after
-     * {@code limit} at the latest. It needs neither the member's ports nor its files.
+     * {@code limit} at the latest. It needs neither the member's ports nor its files. Call this at
+     * most once, and only if {@link #runsBeforeTakeOver}.
      *
      * <p>If the old process ends meanwhile, nobody serves its clients. This method then returns at
      * once, and leaves the warm-up to {@link #startFullWarmUp}.
@@ -165,20 +177,16 @@ public final class WarmUp {
      */
     public void runBesideOldProcess(
             Duration limit, boolean lowersCompilers, BooleanSupplier hasOldProcessEnded) {
-        if (!tryClaimFullWarmUp()) {
-            return;
-        }
         long begin = clock.monotonicNanos();
-        AtomicBoolean isAbandoned = new AtomicBoolean();
-        BooleanSupplier isWanted = () -> wantsFullWarmUp() && !isAbandoned.get();
+        AtomicBoolean isOver = new AtomicBoolean();
+        BooleanSupplier isWanted = () -> !isOver.get() && !isProcessEnding;
         Future<?> running =
                 startOnNewThread(
                         () -> work.fullWarmUp(plan.seemsAlone(), lowersCompilers, isWanted));
         String outcome;
         do {
             if (hasOldProcessEnded.getAsBoolean()) {
-                isAbandoned.set(true);
-                hasFullWarmUpBegun.set(false);
+                isOver.set(true);
                 log.warn("take-over: the old process has ended; starting before the warm-up");
                 return;
             }
@@ -186,6 +194,8 @@ public final class WarmUp {
         } while (outcome.equals(CUT_SHORT)
                 && clock.monotonicNanos() - begin < limit.toNanos()
                 && !Thread.currentThread().isInterrupted());
+        isOver.set(true);
+        hasFullWarmUpBegun.set(true);
         endFullWarmUp(outcome, begin);
     }
 
@@ -216,7 +226,7 @@ public final class WarmUp {
      * run. The process is warm within two minutes.
      */
     public void startFullWarmUp(boolean isAlone) {
-        if (tryClaimFullWarmUp()) {
+        if (plan.hasFullWarmUp() && hasFullWarmUpBegun.compareAndSet(false, true)) {
             try {
                 threadFactory().newThread(() -> runFullWarmUpAfterDelay(isAlone)).start();
             } catch (OutOfMemoryError _) {
@@ -224,11 +234,6 @@ public final class WarmUp {
                 warmUpState.markWarm();
             }
         }
-    }
-
-    /** Returns true to the one caller that must run the full warm-up, if the plan has that step. */
-    private boolean tryClaimFullWarmUp() {
-        return plan.hasFullWarmUp() && hasFullWarmUpBegun.compareAndSet(false, true);
     }
 
     /**

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Most other process tests leave out the long warm-up, which needs an idle core. */
+/** The warm-up after a start, which needs an idle core. */
 @Timeout(420)
 class WarmUpIT {
     private static final String ENDED = "ended the warm-up";
@@ -20,7 +20,7 @@ class WarmUpIT {
     void itEndsWithoutAFailureAndLogsNothingElse(@TempDir Path dir) {
         Map<String, String> twoCores =
                 Map.of("PLINTH_JAVA_OPTS", "-D" + WarmUp.MILLICORES_PROPERTY + "=2000");
-        try (ServerProcess member = ServerProcess.plinthIn(twoCores, dir)) {
+        try (ServerProcess member = ServerProcess.plinthIn(twoCores, dir, "--warm-up=true")) {
             member.awaitStartLine(ENDED);
             assertThat(member.stop()).isEqualTo(TERMINATED);
             assertThat(member.log())

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -30,7 +31,8 @@ import org.junit.jupiter.api.Timeout;
 class WarmUpTest {
     private static final Duration FOREVER = Duration.ofDays(1);
     private static final Duration MOMENT = Duration.ofMillis(1);
-    private static final WarmUp.Plan BOTH = new WarmUp.Plan(true, true, false);
+    private static final WarmUp.Plan BOTH = new WarmUp.Plan(true, true, true, false);
+    private static final WarmUp.Plan NO_STEP = new WarmUp.Plan(false, false, false, true);
 
     private record Call(String name, BooleanSupplier isWanted) {}
 
@@ -159,23 +161,53 @@ class WarmUpTest {
 
     @Test
     void withoutTheFlagTheProcessIsWarmAtOnce() throws Exception {
-        assertThat(warmUp(WarmUp.Plan.of(config(), 2000, false), FOREVER).warmUpState().isWarm())
-                .isFalse();
-        WarmUp off = warmUp(WarmUp.Plan.of(config("--warm-up=false"), 2000, false), FOREVER);
-        assertThat(off.warmUpState().isWarm()).isTrue();
-        off.runBesideOldProcess(FOREVER, true, () -> false);
-        off.startFirstCalls();
-        off.beforeServing();
-        off.startFullWarmUp(true);
+        WarmUp warmUp = warmUp(plan(), FOREVER);
+        assertThat(warmUp.warmUpState().isWarm()).isTrue();
+        warmUp.startFirstCalls();
+        warmUp.beforeServing();
+        warmUp.startFullWarmUp(true);
+        assertThat(plan().hasFirstCalls()).isFalse();
+        assertThat(plan().hasFullWarmUp()).isFalse();
         assertThat(calls).isEmpty();
     }
 
     @Test
+    void anOperatorWhoAsksOrWaitsForTheWarmUpGetsIt() throws Exception {
+        for (String flag : List.of("--warm-up", "--warm-up=true", "--wait-for-warm-up=1m")) {
+            WarmUp warmUp = warmUp(plan(flag), FOREVER);
+            assertThat(warmUp.warmUpState().isWarm()).as(flag).isFalse();
+            assertThat(warmUp.runsBeforeTakeOver()).as(flag).isTrue();
+        }
+        assertThat(plan("--warm-up=auto")).isEqualTo(plan());
+        assertThat(plan("--warm-up=false", "--wait-for-warm-up=1m")).isEqualTo(NO_STEP);
+    }
+
+    @Test
+    void byDefaultTheProcessWarmsUpBeforeATakeOver() throws Exception {
+        WarmUp warmUp = warmUp(plan(), FOREVER);
+        assertThat(warmUp.runsBeforeTakeOver()).isTrue();
+        AtomicBoolean wasWanted = new AtomicBoolean();
+        warmUp.runBesideOldProcess(
+                FOREVER,
+                false,
+                () -> {
+                    if (!calls.isEmpty() && released.getCount() > 0) {
+                        wasWanted.set(calls.element().isWanted().getAsBoolean());
+                        released.countDown();
+                    }
+                    return false;
+                });
+        assertThat(wasWanted).isTrue();
+        assertThat(logged()).contains("\"outcome\":\"complete\"");
+    }
+
+    @Test
     void itNeedsTheLaunchersConsentAndTwoCores() throws Exception {
-        assertThat(WarmUp.Plan.of(config(), null, false))
-                .isEqualTo(new WarmUp.Plan(false, false, true));
-        assertThat(WarmUp.Plan.of(config(), 1999, false).hasFullWarmUp()).isFalse();
-        assertThat(WarmUp.Plan.of(config(), 2000, false).hasFullWarmUp()).isTrue();
+        ServerConfig on = config("--warm-up=true");
+        assertThat(WarmUp.Plan.of(on, null, false)).isEqualTo(NO_STEP);
+        assertThat(WarmUp.Plan.of(on, 1999, false).hasFullWarmUp()).isFalse();
+        assertThat(WarmUp.Plan.of(on, 1999, false).runsBeforeTakeOver()).isFalse();
+        assertThat(WarmUp.Plan.of(on, 2000, false).hasFullWarmUp()).isTrue();
     }
 
     @Test
@@ -192,6 +224,10 @@ class WarmUpTest {
     private WarmUp warmUp(WarmUp.Plan plan, Duration limit) {
         return new WarmUp(
                 work, plan, new WarmUp.Times(limit, Duration.ZERO, limit), new SystemClock(), log);
+    }
+
+    private static WarmUp.Plan plan(String... flags) throws Exception {
+        return WarmUp.Plan.of(config(flags), 2000, false);
     }
 
     private static ServerConfig config(String... flags) throws Exception {
