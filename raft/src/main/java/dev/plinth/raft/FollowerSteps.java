@@ -40,7 +40,7 @@ final class FollowerSteps {
                                 + " leadership.",
                         raft.id, raft.term, message.from());
                 if (message.context().equals(SuccessorPoll.CONTEXT)) {
-                    raft.successorPoll.begin();
+                    raft.successorPoll.begin(message.index());
                 } else {
                     // No pre-vote: the leader asked this member to take over, not to find out
                     // whether it could.

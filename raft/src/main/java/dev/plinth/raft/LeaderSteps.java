@@ -62,7 +62,13 @@ final class LeaderSteps {
             case HEARTBEAT_RESP -> stepHeartbeatResponse(message, progress);
             case SNAP_STATUS -> handleSnapshotStatus(message, progress);
             case UNREACHABLE -> handleUnreachable(message, progress);
-            case TRANSFER_LEADER -> transferLeader(message, progress);
+            case TRANSFER_LEADER -> {
+                if (message.context().equals(SuccessorPoll.LATE_CONTEXT)) {
+                    confirmTransfer(message.from(), progress);
+                } else {
+                    transferLeader(message, progress);
+                }
+            }
             default -> {}
         }
     }
@@ -592,7 +598,20 @@ final class LeaderSteps {
         raft.send(
                 Message.of(MessageType.TIMEOUT_NOW)
                         .to(successor)
+                        .index(mayNotVote ? raft.electionElapsed : 0)
                         .context(mayNotVote ? SuccessorPoll.CONTEXT : Bytes.EMPTY));
+    }
+
+    /**
+     * Lets a successor campaign whose {@link SuccessorPoll} has ended late, if it can still win.
+     * One that lacks entries polls again when it has stored them.
+     */
+    private void confirmTransfer(long successor, Progress progress) {
+        if (successor == raft.leadTransferee && progress.match() == raft.log.lastIndex()) {
+            // Nothing may be appended until the successor's request for a vote is here.
+            raft.electionElapsed = 0;
+            raft.send(Message.of(MessageType.TIMEOUT_NOW).to(successor));
+        }
     }
 
     // ---------------------------------------------------------------- reads
