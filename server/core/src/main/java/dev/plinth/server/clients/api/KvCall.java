@@ -484,6 +484,8 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
     public void applied(ApplyResult result) {
         if (tryEndWaiting()) {
             admission.shedder().leaveServed();
+        } else {
+            admission.shedder().recordAppliedWithoutCaller();
         }
         permit().endProposal();
         admission.proposer().release(array, /* failure= */ null);

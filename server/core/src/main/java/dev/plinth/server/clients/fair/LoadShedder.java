@@ -32,6 +32,12 @@ public final class LoadShedder {
     public static final long ARMING_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     /**
+     * A window counts twice if this many writes arrive for each one that is applied. After a burst,
+     * writes are late too, but the queue shrinks.
+     */
+    private static final double GROWING_QUEUE_RATIO = 1.5;
+
+    /**
      * After an election or a stall of the disk, writes are late until the store has caught up. It
      * gets as much extra time for that as it stood still, up to this limit.
      */
@@ -56,7 +62,7 @@ public final class LoadShedder {
      * The share of its timeout that a write may be expected to wait, just after writes were late.
      * It is small because a call has also waited in the socket, for a time that is not known.
      */
-    private static final double WAIT_SHARE_MIN = 0.2;
+    private static final double WAIT_SHARE_MIN = 0.3;
 
     private static final double WAIT_SHARE_GROWTH_PER_SECOND = 0.02;
     private static final long LOG_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(10);
@@ -71,15 +77,19 @@ public final class LoadShedder {
     // The writes that wait are those that have entered, and were neither served nor withdrawn.
     private final AtomicLong entered = new AtomicLong();
     private final AtomicLong served = new AtomicLong();
+    private final AtomicLong withdrawn = new AtomicLong();
+
+    private final AtomicLong appliedWithoutCallerInWindow = new AtomicLong();
 
     private volatile boolean isArmed;
 
     // The rest is guarded by this object's lock.
     private long windowStartNanos;
+    private long enteredBeforeWindow;
     private long servedBeforeWindow;
     private long indexBeforeWindow;
     private long lateInWindow;
-    private double servedPerSecond;
+    private double appliedPerSecond;
     private double waitShare = WAIT_SHARE_MIN;
 
     /**
@@ -126,7 +136,15 @@ public final class LoadShedder {
 
     /** Ends the wait of a write that has no result, or that now waits for something else. */
     public void withdraw() {
-        entered.decrementAndGet();
+        withdrawn.incrementAndGet();
+    }
+
+    /**
+     * Counts a write that was applied after it had been withdrawn. It shows how fast the store is,
+     * even while no write is in time.
+     */
+    public void recordAppliedWithoutCaller() {
+        appliedWithoutCallerInWindow.incrementAndGet();
     }
 
     /** Records that a write has ended without a result, so long after its arrival. */
@@ -157,7 +175,7 @@ public final class LoadShedder {
                 waitShare * Math.min(timeoutNanos, timeoutNanosMax) / NANOS_PER_SECOND;
         return !isArmed
                 || connectionWaiting < CONNECTION_WAITING_MIN
-                || waiting < Math.max(WAITING_MIN, allowedSeconds * servedPerSecond);
+                || waiting < Math.max(WAITING_MIN, allowedSeconds * appliedPerSecond);
     }
 
     public synchronized void recordRefusal() {
@@ -172,15 +190,15 @@ public final class LoadShedder {
                     refusedSinceLog,
                     "waiting",
                     waiting(),
-                    "served-per-second",
-                    Math.round(servedPerSecond));
+                    "applied-per-second",
+                    Math.round(appliedPerSecond));
             refusedSinceLog = 0;
             nextLogNanos = now + LOG_INTERVAL_NANOS;
         }
     }
 
     long waiting() {
-        return entered.get() - served.get();
+        return entered.get() - served.get() - withdrawn.get();
     }
 
     private void endWindowIfDue(long now) {
@@ -189,9 +207,11 @@ public final class LoadShedder {
             return;
         }
         long servedInWindow = served.get() - servedBeforeWindow;
+        long enteredInWindow = entered.get() - enteredBeforeWindow;
+        long appliedInWindow = servedInWindow + appliedWithoutCallerInWindow.getAndSet(0);
         long index = appliedIndex.getAsLong();
         double seconds = nanos / NANOS_PER_SECOND;
-        servedPerSecond = (servedPerSecond + servedInWindow / seconds) / 2;
+        appliedPerSecond = (appliedPerSecond + appliedInWindow / seconds) / 2;
         waitShare = Math.min(1, waitShare + WAIT_SHARE_GROWTH_PER_SECOND * seconds);
         if (servedInWindow > 2 * lateInWindow || nanos > WINDOW_NANOS_MAX) {
             // Results come in batches, so a single good window does not end an overload.
@@ -199,7 +219,8 @@ public final class LoadShedder {
         } else if (index == indexBeforeWindow) {
             overloadNanos = Math.max(-STALL_ALLOWANCE_NANOS_MAX, overloadNanos - nanos);
         } else if (lateInWindow >= LATE_WRITES_MIN) {
-            overloadNanos = Math.min(ARMING_NANOS, overloadNanos + nanos);
+            boolean isGrowing = enteredInWindow > GROWING_QUEUE_RATIO * appliedInWindow;
+            overloadNanos = Math.min(ARMING_NANOS, overloadNanos + (isGrowing ? 2 : 1) * nanos);
             waitShare = WAIT_SHARE_MIN;
             if (overloadNanos == ARMING_NANOS) {
                 armedUntilNanos = now + ARMED_NANOS;
@@ -210,6 +231,7 @@ public final class LoadShedder {
             isArmed = false;
         }
         windowStartNanos = now;
+        enteredBeforeWindow += enteredInWindow;
         servedBeforeWindow += servedInWindow;
         indexBeforeWindow = index;
         lateInWindow = 0;

@@ -88,6 +88,8 @@ final class LoadShedderTest {
                 waiting.remove();
                 shedder.leaveServed();
                 served++;
+            } else {
+                shedder.recordAppliedWithoutCaller();
             }
         }
     }
@@ -131,11 +133,31 @@ final class LoadShedderTest {
         run(20 * SECOND);
         assertThat(flood.served).isGreaterThan(CAPACITY_PER_MILLI * 13 * SECOND);
         flood.perMilli = 1;
-        run(SECOND);
+        run(2 * SECOND);
         assertThat(queue).isEmpty();
         run(5 * SECOND);
         assertThat(shedder.isArmed()).isFalse();
         assertThat(shedder.waiting()).isZero();
+    }
+
+    /**
+     * The first write is late after two seconds, and each further second makes the queue longer.
+     */
+    @Test
+    void growingQueueIsNoticedWithinTwoSecondsOfTheFirstLateWrite() {
+        Connection flood = offer(2 * CAPACITY_PER_MILLI, SECOND);
+        run(3700);
+        assertThat(flood.refused).isPositive();
+    }
+
+    @Test
+    void writesThatAreAppliedTooLateStillShowTheStoresSpeed() {
+        var _ = offer(2 * CAPACITY_PER_MILLI, SECOND);
+        while (!shedder.isArmed()) {
+            run(1);
+        }
+        run(SECOND);
+        assertThat(shedder.waiting()).isGreaterThan(CAPACITY_PER_MILLI * SECOND / 5);
     }
 
     @Test
