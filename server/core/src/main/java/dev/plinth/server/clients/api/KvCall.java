@@ -20,6 +20,7 @@ import dev.plinth.server.clients.encoding.RequestItems;
 import dev.plinth.server.clients.encoding.TxnSizePrecheck;
 import dev.plinth.server.clients.fair.LoadShedder;
 import dev.plinth.server.clients.fair.RateLimitMatcher;
+import dev.plinth.server.clients.local.LocalCall;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.fair.Costs;
 import dev.plinth.server.fair.Flow;
@@ -478,6 +479,11 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
     @Override
     public boolean isRepeatable() {
         return true;
+    }
+
+    @Override
+    public boolean isCleanup() {
+        return call() instanceof LocalCall local && local.isCleanup();
     }
 
     @Override

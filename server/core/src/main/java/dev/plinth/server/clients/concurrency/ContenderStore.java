@@ -80,10 +80,12 @@ final class ContenderStore extends WatchingStore<StatusException> {
     }
 
     /**
-     * Runs {@code cleanup}, which deletes the caller's key, even if the caller has disconnected.
-     * Errors are ignored.
+     * Runs {@code cleanup}, which deletes the caller's key, even if the caller has disconnected, or
+     * this member sends calls away. Errors are ignored. There is no second attempt, because the
+     * client may have begun to use the same key again by then.
      */
     void withdraw(Cleanup cleanup) {
+        localCalls.isCleaningUp = true;
         localCalls.isDetached = true;
         try {
             cleanup.run();
@@ -138,8 +140,9 @@ final class ContenderStore extends WatchingStore<StatusException> {
 
     /**
      * Like {@link ContenderQueue#awaitTurn}, but goes on waiting while this member sends calls
-     * away. It could not delete the contender's key then, and that key would later have the lock
-     * without its client. Each attempt begins with a read, which such a member holds for a tick.
+     * away. A client that is sent away may repeat its call with the same key, or not. So the key
+     * could neither be deleted nor stay. Each attempt begins with a read, which such a member holds
+     * for a tick.
      */
     @Nullable RangeResponse awaitTurn(
             ContenderQueue<StatusException> queue, ContenderQueue.Place place)

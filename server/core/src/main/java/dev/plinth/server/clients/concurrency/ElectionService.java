@@ -14,6 +14,7 @@ import dev.plinth.api.v3electionpb.ResignRequest;
 import dev.plinth.api.v3electionpb.ResignResponse;
 import dev.plinth.server.clients.call.SingleRequest;
 import dev.plinth.server.clients.encoding.EncodedResponse;
+import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.locks.ContenderQueue;
 import dev.plinth.server.locks.ContenderQueue.Place;
 import io.grpc.Status;
@@ -39,7 +40,10 @@ final class ElectionService {
                 // The lease has a key already, with another value. Replace that value.
                 var _ = headerOrThrowNotLeader(queue.proclaim(place, lease, request.getValue()));
             } catch (StatusException | StatusRuntimeException e) {
-                candidates.withdraw(() -> queue.leave(place));
+                // A call that is sent away has changed nothing, and its key may be the leader's.
+                if (!ErrorMapping.isSentAway(Status.fromThrowable(e))) {
+                    candidates.withdraw(() -> queue.leave(place));
+                }
                 throw e;
             }
         }

@@ -63,6 +63,9 @@ final class OwnCalls {
      */
     boolean isDetached;
 
+    /** Whether the calls delete the client's key. {@link ContenderStore} sets this. */
+    boolean isCleaningUp;
+
     // Guarded by this object's lock.
     private long chargedBytes;
     private boolean hasEnded;
@@ -135,6 +138,9 @@ final class OwnCalls {
     InnerCall open(MethodDescriptor<?, ?> method, MessageLite request) throws StatusException {
         checkCaller();
         InnerCall inner = new InnerCall(method);
+        if (isCleaningUp) {
+            inner.call.markAsCleanup();
+        }
         inner.call.sendRequest(request);
         return inner;
     }

@@ -90,6 +90,7 @@ public final class LocalCall extends Call {
     private volatile @Nullable Status finalStatus;
 
     private volatile boolean isCancelled;
+    private volatile boolean isCleanup;
 
     LocalCall(
             MethodTable.Entry entry,
@@ -104,6 +105,15 @@ public final class LocalCall extends Call {
         this.deadline = deadline;
         this.loop = loop;
         this.caller = caller;
+    }
+
+    /** Marks a write that deletes what another call has left behind. Only before the request. */
+    public void markAsCleanup() {
+        isCleanup = true;
+    }
+
+    public boolean isCleanup() {
+        return isCleanup;
     }
 
     void start(ScheduledExecutorService timers) {

@@ -4,13 +4,15 @@ import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.member.EntryProposal;
+import dev.plinth.server.replication.member.Proposal;
 import dev.plinth.server.replication.member.RequestIds;
 import dev.plinth.server.replication.proposals.ProposalQueue;
 import dev.plinth.server.state.result.RefusedException;
 
 /**
  * Sends calls away while this member is {@linkplain DiskMonitor blocked}, so that clients try
- * another one. The writes among them were never proposed, so they may be repeated.
+ * another one. The writes among them were never proposed, so they may be repeated. Only {@linkplain
+ * Proposal#isCleanup cleanups} are still proposed.
  *
  * <p>A call is only sent away if the others have committed an entry within the last election
  * timeout. Otherwise no member could serve it, and it waits here if there is room. An idle cluster

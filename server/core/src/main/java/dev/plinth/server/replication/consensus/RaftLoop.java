@@ -520,7 +520,7 @@ public final class RaftLoop implements Agent {
         if (delay > 0) {
             return 0;
         }
-        int taken = peers.stepProposals();
+        int taken = peers.stepProposals() + proposals.passCleanupsToRaft(node);
         if (!wal.isBehind() && !disk.isBlocked()) {
             taken += proposals.passToRaft(node, backlog.roomBytes());
         }

@@ -54,6 +54,15 @@ public interface Proposal {
     }
 
     /**
+     * Whether this entry deletes what a call has left behind, so that no client could repeat it at
+     * another member. Even a member that sends calls away proposes it. Such a member may not learn
+     * the result.
+     */
+    default boolean isCleanup() {
+        return false;
+    }
+
+    /**
      * Whether the caller is still waiting. We check this before the entry goes into the log,
      * because an entry whose caller has given up must not get there.
      */

@@ -11,6 +11,8 @@ import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.io.Clock;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 
@@ -48,6 +50,12 @@ public final class ProposalQueue {
     private final MpscQueue<Proposal> queue = new MpscQueue<>(PROPOSALS_MAX);
     private final long waitingBytesMax;
 
+    /**
+     * The {@linkplain Proposal#isCleanup cleanups}, which do not wait for this member's disk. Only
+     * the budget for requests limits them.
+     */
+    private final Queue<Proposal> cleanups = new ConcurrentLinkedQueue<>();
+
     /** Size of the queued entries. Briefly wrong while one is being added. */
     private final AtomicLong waitingBytes = new AtomicLong();
 
@@ -80,7 +88,9 @@ public final class ProposalQueue {
      * waiting, or too much data. Any thread.
      */
     public boolean offer(Proposal proposal) {
-        if (waitingBytes.get() >= waitingBytesMax || !queue.offer(proposal)) {
+        if (proposal.isCleanup()) {
+            cleanups.add(proposal);
+        } else if (waitingBytes.get() >= waitingBytesMax || !queue.offer(proposal)) {
             return false;
         }
         waitingBytes.addAndGet(proposal.entryLength());
@@ -136,10 +146,16 @@ public final class ProposalQueue {
             waitingBytes.addAndGet(-oldest.entryLength());
             oldest = queue.peek();
         }
+        oldest = cleanups.peek();
+        while (oldest != null && !waiters.isWaiting(oldest.requestId())) {
+            waitingBytes.addAndGet(-cleanups.remove().entryLength());
+            oldest = cleanups.peek();
+        }
     }
 
     /**
-     * Fails the waiting proposals. None of them is in the log, so their callers may repeat them.
+     * Fails the waiting proposals, except for the cleanups. None of them is in the log, so their
+     * callers may repeat them.
      */
     public void failAll(RefusedException reason) {
         for (int left = queue.size(); left > 0; left--) {
@@ -154,10 +170,19 @@ public final class ProposalQueue {
 
     /**
      * Passes the waiting proposals, up to a limit, to raft, normally as one append. Returns how
-     * many have left the queue, including those that were too late.
+     * many have left the queue, including those that were too late. It leaves out the cleanups.
      */
     public int passToRaft(RawNode node, long roomBytes) {
-        if (queue.isEmpty() || !node.takesProposals()) {
+        return queue.isEmpty() ? 0 : pass(node, roomBytes, /* takesCleanups= */ false);
+    }
+
+    /** Does the same for the {@linkplain Proposal#isCleanup cleanups}. */
+    public int passCleanupsToRaft(RawNode node) {
+        return cleanups.isEmpty() ? 0 : pass(node, Long.MAX_VALUE, /* takesCleanups= */ true);
+    }
+
+    private int pass(RawNode node, long roomBytes, boolean takesCleanups) {
+        if (!node.takesProposals()) {
             return 0;
         }
         long nowNanos = clock.monotonicNanos();
@@ -168,7 +193,7 @@ public final class ProposalQueue {
         int taken = 0;
         long lastId = 0;
         while (batchEntries.size() < APPEND_ENTRIES_MAX && proposedBytes < bytesMax) {
-            Proposal proposal = queue.poll();
+            Proposal proposal = takesCleanups ? cleanups.poll() : queue.poll();
             if (proposal == null) {
                 break;
             }

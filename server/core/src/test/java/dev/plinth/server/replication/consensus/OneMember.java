@@ -57,6 +57,7 @@ public final class OneMember implements AutoCloseable {
         boolean isGivenUp;
 
         boolean isRepeatable = true;
+        private boolean isCleanup;
 
         public Outcome(long id, long leadersTerm) {
             this(id, leadersTerm, Long.BYTES);
@@ -65,6 +66,11 @@ public final class OneMember implements AutoCloseable {
         public Outcome(long id, long leadersTerm, int entryBytes) {
             super(id, ByteBuffer.allocate(entryBytes).putLong(id).array());
             this.leadersTerm = leadersTerm;
+        }
+
+        @Override
+        public boolean isCleanup() {
+            return isCleanup;
         }
 
         public boolean isOpen() {
@@ -307,6 +313,12 @@ public final class OneMember implements AutoCloseable {
     /** Proposes an entry of the given size. */
     Outcome proposeBytes(int entryBytes) {
         return propose(new Outcome(consensus.member().nextRequestId(), 0, entryBytes));
+    }
+
+    Outcome proposeCleanup() {
+        Outcome outcome = new Outcome(consensus.member().nextRequestId(), 0);
+        outcome.isCleanup = true;
+        return propose(outcome);
     }
 
     private Outcome propose(Outcome outcome) {

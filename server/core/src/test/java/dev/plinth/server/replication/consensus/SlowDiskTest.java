@@ -217,6 +217,20 @@ final class SlowDiskTest {
         assertThat(other(1).appliedIds).doesNotContain(outcome.requestId());
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void memberThatSendsWritesAwayProposesACleanupAtOnce(boolean wasLeader) {
+        OneMember sick = stallDiskOf(wasLeader, 3);
+        fillBound();
+        Outcome write = sick.propose();
+        Outcome cleanup = sick.proposeCleanup();
+        cluster.settle();
+        assertThat(other(1).appliedIds).contains(cleanup.requestId());
+
+        cluster.pass(TICK_NANOS);
+        assertThat(write.refusedWith()).isEqualTo(EtcdError.SENT_AWAY);
+    }
+
     @Test
     void leaderSendsOnlyOneWindowMoreThanAFollowerCanApply() {
         OneMember sick = stallDiskOf(/* isLeader= */ false, 3);
