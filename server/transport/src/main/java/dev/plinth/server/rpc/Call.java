@@ -200,6 +200,17 @@ public abstract class Call {
         close(status);
     }
 
+    /**
+     * Ends a call that has had no effect and no response, not even headers. A gRPC call resets its
+     * stream with REFUSED_STREAM, after which gRPC's libraries repeat it once by themselves, at
+     * their next endpoint. The default only closes the call.
+     *
+     * @param status for the server's log and metrics. A gRPC client only sees UNAVAILABLE
+     */
+    public void refuseUnprocessed(Status status) {
+        close(status);
+    }
+
     /** Whether the call has ended in another way than by {@link #close}. */
     public abstract boolean isCancelled();
 

@@ -253,6 +253,13 @@ final class GrpcCall extends IncomingCall {
     }
 
     @Override
+    public void refuseUnprocessed(Status status) {
+        if (markCancelled(status)) {
+            runLater(() -> stream.reset(Http2Error.REFUSED_STREAM));
+        }
+    }
+
+    @Override
     public boolean keepQueueShort() {
         stream.useSmallLimit();
         return true;

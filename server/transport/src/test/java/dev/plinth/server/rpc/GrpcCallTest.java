@@ -80,6 +80,15 @@ final class GrpcCallTest extends OpenCalls {
     }
 
     @Test
+    void unprocessedCallIsRefusedWithoutHeaders() {
+        Begun call = start(UNARY);
+        call.server.refuseUnprocessed(Status.UNAVAILABLE);
+        assertThat(client.exchange()).containsExactly("RESET 1 REFUSED_STREAM");
+        assertThat(call.events).containsExactly("cancel");
+        assertThat(client.data(1, framed("a"), true).exchange()).isEmpty();
+    }
+
+    @Test
     void unaryRequestDependsOnItsClientUntilTheStreamEnds() {
         start(UNARY).server.request(1);
         client.data(1, framed("a"), false).headers(3, headers(UNARY), false).exchange();

@@ -116,10 +116,24 @@ final class WatchHandler implements Call.Handler {
         }
     }
 
+    /**
+     * etcd's Go client logs in before it opens a stream, and uses its endpoints in turn. With two
+     * endpoints, each login ends at the healthy member, so after an error the next stream would
+     * come here again. gRPC itself repeats a stream that is refused as unprocessed, with no login
+     * in between. Clients without a token get the error with its text.
+     */
+    private static void sendNewStreamAway(Call call) {
+        if (Callers.token(call.headers()) == null) {
+            call.close(EtcdError.SENT_AWAY.status());
+        } else {
+            call.refuseUnprocessed(EtcdError.SENT_AWAY.status());
+        }
+    }
+
     @Override
     public Call.Listener start(Call call) {
         if (context.state().member().disk().isStuck()) {
-            call.close(EtcdError.SENT_AWAY.status());
+            sendNewStreamAway(call);
             return Call.Listener.NONE;
         }
         Stream receiver = new Stream(call);

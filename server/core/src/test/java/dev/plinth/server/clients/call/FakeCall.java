@@ -43,6 +43,7 @@ public final class FakeCall extends Call {
     public @Nullable RuntimeException fault;
 
     public Listener listener = Listener.NONE;
+    public boolean isRefusedUnprocessed;
     private @Nullable Status end;
     private boolean isCancelled;
 
@@ -136,6 +137,12 @@ public final class FakeCall extends Call {
     @Override
     public long sendProgressBytes() {
         return takenBytes;
+    }
+
+    @Override
+    public void refuseUnprocessed(Status status) {
+        isRefusedUnprocessed = true;
+        close(status);
     }
 
     @Override
