@@ -56,7 +56,7 @@ record SlowDisks(List<Stop> stops, boolean leavesHealthyMajority, TwinSchedule s
         boolean isLong = pattern == Pattern.PAUSE || pattern == Pattern.HANG;
         boolean hasOtherFault = isLong && count < members.size() && random.nextBoolean();
         if (hasOtherFault) {
-            steps.addAll(otherFault(stops.getLast(), members.getLast(), options, random));
+            steps.addAll(otherFault(stops, members.getLast(), options, random));
         }
         steps.sort(Comparator.comparingLong(Step::at));
         // Another fault excuses many calls, so more must follow it.
@@ -101,9 +101,10 @@ record SlowDisks(List<Stop> stops, boolean leavesHealthyMajority, TwinSchedule s
         return List.copyOf(stops);
     }
 
-    /** A fault during a stop. It hits a member with a healthy disk, or ends the sick one. */
+    /** A fault during the last stop. It hits a member with a healthy disk, or ends the sick one. */
     private static List<Step> otherFault(
-            Stop stop, int healthy, SimulationOptions options, RandomGenerator random) {
+            List<Stop> stops, int healthy, SimulationOptions options, RandomGenerator random) {
+        Stop stop = stops.getLast();
         List<Fault> faults =
                 List.of(Fault.HUNG_DISK, Fault.DOWN, Fault.CUT_OFF, Fault.DELAYED, Fault.LAGGING);
         Fault fault = faults.get(random.nextInt(faults.size()));
@@ -122,8 +123,18 @@ record SlowDisks(List<Stop> stops, boolean leavesHealthyMajority, TwinSchedule s
             // entries, and to a follower in the other.
             from = 0;
         }
-        return List.of(
-                new Step(from, fault, victim, link, /* puts= */ 0),
-                new Step(to, Fault.REPAIRED, victim));
+        Step begin = new Step(from, fault, victim, link, /* puts= */ 0);
+        Step end = new Step(to, Fault.REPAIRED, victim);
+        // Of two disks that stop at nearly the same time, chance decides whose sync starts later.
+        // Only that one could return early, so the runs would have different faults.
+        boolean mustStayHung =
+                fault == Fault.CUT_OFF
+                        && victim == stop.member()
+                        && to < stop.to()
+                        && stops.size() > 1
+                        && stop.from() - stops.get(stops.size() - 2).from() < election / 2;
+        return mustStayHung
+                ? List.of(begin, end, new Step(to, Fault.HUNG_DISK, victim))
+                : List.of(begin, end);
     }
 }
