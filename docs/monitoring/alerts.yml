@@ -61,6 +61,12 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.device }} on {{ $labels.instance }} has been behind the log in {{ $labels.directory }} for {{ $value }} s; stop no other member"
+      - alert: PlinthDiskReadHangs
+        expr: plinth_disk_read_stall_seconds{job="plinth"} > 5
+        labels:
+          severity: critical
+        annotations:
+          summary: "a read from a database file of {{ $labels.instance }} has been hanging for {{ $value }} s; stop no other member"
       # Each member knows only of its own disk, so this subtracts the other voters whose disks stall.
       - alert: PlinthNoSpareMember
         expr: >-

@@ -32,6 +32,9 @@ final class StorageRules {
     /** How long a new leader may take for its first check of the backup. */
     private static final double BACKUP_CHECK_SECONDS = 5;
 
+    private static final String STALL_REMEDY =
+            "Look at the kernel's log and at the storage behind it, and stop no other member. See docs/operate/slow-disk.md.";
+
     private final RuleEvaluation evaluation;
     private final MetricsPage metrics;
     private final double databaseBytes;
@@ -50,6 +53,7 @@ final class StorageRules {
         StorageRules rules = new StorageRules(evaluation);
         rules.checkFiles();
         rules.checkStall();
+        rules.checkReads();
         rules.checkDisk();
         rules.checkQuota();
         rules.checkCompaction();
@@ -98,10 +102,7 @@ final class StorageRules {
         double slowShare = metrics.sum("plinth_wal_slow_sync_ratio");
         if (stallSeconds > 0) {
             evaluation.addFinding(
-                    Severity.ERROR,
-                    "disk",
-                    describeStall(stallSeconds),
-                    "Look at the kernel's log and at the storage behind it, and stop no other member. See docs/operate/slow-disk.md.");
+                    Severity.ERROR, "disk", describeStall(stallSeconds), STALL_REMEDY);
         } else if (runningSyncSeconds > 1) {
             evaluation.addFinding(
                     Severity.ERROR,
@@ -118,6 +119,21 @@ final class StorageRules {
                             + Amounts.percent(slowShare)
                             + " of the last minute",
                     "Look for a throttled volume, or another program that writes to the disk. See docs/operate/slow-disk.md.");
+        }
+    }
+
+    private void checkReads() {
+        double seconds = metrics.sum("plinth_disk_read_stall_seconds");
+        if (seconds > 0) {
+            evaluation.addFinding(
+                    Severity.ERROR,
+                    "disk",
+                    "a read from the database file has been hanging for "
+                            + Amounts.seconds(seconds)
+                            + (evaluation.isRefusing(Obstacle.DISK_STALL)
+                                    ? ", and the member sends calls away"
+                                    : ""),
+                    STALL_REMEDY);
         }
     }
 

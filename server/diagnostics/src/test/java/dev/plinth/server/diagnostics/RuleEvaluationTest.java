@@ -118,6 +118,20 @@ class RuleEvaluationTest {
         assertThat(new MemberFindings("a", "v", findings, false, null).hasStalledDisk()).isTrue();
     }
 
+    @ParameterizedTest
+    @CsvSource({"0, ''", "1, ', and the member sends calls away'"})
+    void hangingReadIsAnError(int sendsAway, String ending) {
+        assertThat(
+                        examine(
+                                Set.of(),
+                                "plinth_disk_read_stall_seconds 7",
+                                "plinth_server_refusing{reason=\"disk-stall\"} " + sendsAway))
+                .filteredOn(finding -> finding.level() == Severity.ERROR)
+                .extracting(Diagnosis::text)
+                .containsExactly(
+                        "a read from the database file has been hanging for 7.0 s" + ending);
+    }
+
     @Test
     void aHealthyMemberHasOneGoodFindingPerTopic() {
         List<Diagnosis> findings = examine(Set.of());

@@ -102,6 +102,14 @@ final class SharedWatchdog implements OtherStores.Logs {
                 .toList();
     }
 
+    @Override
+    public long hungReadNanos() {
+        return stores.values().stream()
+                .mapToLong(store -> store.disk().hungReadNanos())
+                .max()
+                .orElse(0);
+    }
+
     private void refresh() {
         long now = clock.monotonicNanos();
         if (now - cachedAtNanos >= CACHE_NANOS) {

@@ -240,8 +240,8 @@ public final class MemberMetrics {
     }
 
     /**
-     * Adds the metrics of a disk that is behind the log. On the main store, the stall and the slow
-     * syncs include those of the keyspaces, which use the same disk.
+     * Adds the metrics of a disk that is behind the log, or whose reads hang. On the main store,
+     * the stalls and the slow syncs include those of the keyspaces, which use the same disk.
      */
     public void registerDiskStalls(MemberState state, DoubleSupplier slowSyncShare) {
         LocalMember member = state.member();
@@ -254,6 +254,14 @@ public final class MemberMetrics {
                 "plinth_wal_stall_seconds",
                 "How long entries have been waiting for the disk, in any store; 0 below an election timeout.",
                 () -> stalledNanos.getAsLong() / NANOS_PER_SECOND);
+        metrics.gauge(
+                "plinth_disk_read_stall_seconds",
+                "How long a read from a database file has been waiting for the disk, in any store; 0 below an election timeout.",
+                () ->
+                        Math.max(
+                                        member.disk().hungReadNanos(),
+                                        state.otherStores().logs().hungReadNanos())
+                                / NANOS_PER_SECOND);
         metrics.gauge(
                 "plinth_wal_unstored_bytes",
                 "Bytes of this store's committed entries that a stalled disk lacks.",

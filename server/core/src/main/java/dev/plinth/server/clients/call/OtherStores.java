@@ -35,6 +35,11 @@ public final class OtherStores {
         default List<DiskStatus> stalled() {
             return List.of();
         }
+
+        /** The largest {@link DiskStatus#hungReadNanos} of any store. */
+        default long hungReadNanos() {
+            return 0;
+        }
     }
 
     private volatile IntSupplier count = () -> 0;

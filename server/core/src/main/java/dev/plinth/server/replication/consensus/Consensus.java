@@ -438,6 +438,7 @@ public final class Consensus implements AutoCloseable {
                 || removalShutdown.knowsOfRemoval()
                 || disk.status().isStalled()
                 || disk.status().isBlocked()
+                || disk.isReadPending()
                 || waiters.size() > 0;
     }
 

@@ -97,6 +97,11 @@ final class DiskMonitor {
         return status;
     }
 
+    /** Whether ticks are needed to measure a read that waits, or to notice its end. */
+    boolean isReadPending() {
+        return reads.isPending();
+    }
+
     void appendArrived(long commitIndex) {
         leaderCommit = Math.max(leaderCommit, commitIndex);
         ticksWithOnlyHeartbeats = 0;
@@ -145,12 +150,13 @@ final class DiskMonitor {
         long bytes = isStalled() ? backlog.committedUnstoredBytes() : 0;
         isNearBound = bytes > 0 && bytes >= bytesMax - bytesMax / RESERVE_DIVISOR;
         boolean isSick = isStalled() || reads.isHanging();
-        boolean wasSick = status.isStalled() || status.isBlocked();
+        boolean wasSick = status.isStalled() || status.hungReadNanos() > 0 || status.isBlocked();
         if (isSick || wasSick || status.unstoredBytesMax() != bytesMax) {
             boolean isBlocked = bytesMax > 0 && cannotGoOn();
             status =
                     new DiskStatus(
                             stalledTicks * tickNanos,
+                            reads.hangingTicks() * tickNanos,
                             bytes,
                             bytesMax,
                             /* isHidden= */ isStalled() && !isBlocked && hasAppliedOverdueEntries(),

@@ -33,8 +33,18 @@ final class HungReads {
         }
     }
 
+    /** Whether a read was waiting for the device at the last tick. */
+    boolean isPending() {
+        return load != 0;
+    }
+
     boolean isHanging() {
         return waitedTicks >= electionTicks;
+    }
+
+    /** For how long the read has been waiting; 0 unless it hangs. */
+    long hangingTicks() {
+        return isHanging() ? waitedTicks : 0;
     }
 
     /**

@@ -1,10 +1,12 @@
 package dev.plinth.server.replication.member;
 
 /**
- * How far a member's disk is behind its log, as of the last tick.
+ * How far a member's disk is behind its log, and whether its reads hang, as of the last tick.
  *
  * @param stalledNanos for how long entries have been waiting for the disk; 0 unless the oldest has
  *     waited for an election timeout
+ * @param hungReadNanos for how long a read from the database file has been waiting; 0 unless that
+ *     is at least an election timeout
  * @param unstoredBytes the size of the committed entries that the disk lacks; 0 unless it stalls
  * @param unstoredBytesMax how far the member may run ahead of its disk; 0 if it may not
  * @param isHidden whether it stalls, but the member has applied the overdue entries, because the
@@ -14,6 +16,7 @@ package dev.plinth.server.replication.member;
  */
 public record DiskStatus(
         long stalledNanos,
+        long hungReadNanos,
         long unstoredBytes,
         long unstoredBytesMax,
         boolean isHidden,
@@ -22,6 +25,7 @@ public record DiskStatus(
     /** The status of a disk that keeps up. */
     public static DiskStatus working(long unstoredBytesMax) {
         return new DiskStatus(
+                0,
                 0,
                 0,
                 unstoredBytesMax,

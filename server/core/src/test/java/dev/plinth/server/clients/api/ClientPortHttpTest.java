@@ -129,7 +129,7 @@ final class ClientPortHttpTest extends OpenClientPort {
     @Test
     void memberWithAStalledDiskIsReadyUntilItSendsCallsAway() throws Exception {
         diskComplaint = "the log's sync on /wal has been running for 8s";
-        member.disk = new DiskStatus(8, 1, 2, /* isHidden= */ true, false, false);
+        member.disk = new DiskStatus(8, 0, 1, 2, /* isHidden= */ true, false, false);
         for (String path : List.of("/readyz", "/health", "/livez")) {
             assertThat(send("GET", path, "").statusCode()).as(path).isEqualTo(200);
         }
@@ -138,7 +138,7 @@ final class ClientPortHttpTest extends OpenClientPort {
 
         // A member can reach its bound before a sync has run for the request timeout.
         diskComplaint = null;
-        member.disk = new DiskStatus(2, 2, 2, false, /* isBlocked= */ true, false);
+        member.disk = new DiskStatus(2, 0, 2, 2, false, /* isBlocked= */ true, false);
         for (String path : List.of("/readyz", "/health")) {
             assertThat(send("GET", path, "").statusCode()).as(path).isEqualTo(503);
         }

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 final class StuckMemberTest {
     private static final DiskStatus STUCK =
             new DiskStatus(
-                    1, 1, 1, /* isHidden= */ false, /* isBlocked= */ true, /* isStuck= */ true);
+                    1, 0, 1, 1, /* isHidden= */ false, /* isBlocked= */ true, /* isStuck= */ true);
 
     @TempDir Path folder;
     private ServiceSurroundings around;

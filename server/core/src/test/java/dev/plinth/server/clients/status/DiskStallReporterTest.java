@@ -16,8 +16,9 @@ import org.junit.jupiter.api.Test;
 class DiskStallReporterTest {
     private static final long SECOND = 1_000_000_000L;
     private static final DiskStatus WORKING = DiskStatus.working(100);
-    private static final DiskStatus HIDDEN = new DiskStatus(SECOND, 10, 100, true, false, false);
-    private static final DiskStatus BLOCKED = new DiskStatus(SECOND, 95, 100, false, true, false);
+    private static final DiskStatus HIDDEN = new DiskStatus(SECOND, 0, 10, 100, true, false, false);
+    private static final DiskStatus BLOCKED =
+            new DiskStatus(SECOND, 0, 95, 100, false, true, false);
 
     private final FakeMember member = new FakeMember();
     private final OtherStores otherStores = new OtherStores();

@@ -21,6 +21,7 @@ import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.harness.ClusterNode;
 import dev.plinth.server.harness.CommandRun;
 import dev.plinth.server.harness.HangingReads;
+import dev.plinth.server.harness.Http;
 import dev.plinth.server.harness.LoopDisk;
 import io.grpc.CallOptions;
 import io.grpc.StatusRuntimeException;
@@ -89,6 +90,10 @@ class HangingReadsIT {
         passSafepoint();
         assertServesNewKeys(sick);
         assertThat(get).isNotDone();
+        assertThat(Http.get(sick.endpoint(), "/metrics").lines())
+                .anyMatch(line -> line.matches("plinth_disk_read_stall_seconds [1-9].*"));
+        assertThat(Http.post(sick.endpoint(), "/v3/plinth/doctor", "{}"))
+                .contains("a read from the database file has been hanging");
 
         var _ = laterAtSick().txn(failingUpdate("updated"));
         while (!sendsCallsAway()) {

@@ -70,6 +70,22 @@ final class BlockedCallsTest {
         }
 
         @Test
+        void statusHasTheReadFromAnElectionTimeoutUntilItEnds() {
+            OneMember sick = cluster.at((first + 1) % 3);
+            sick.reads.oldestPageLoad = 1;
+            cluster.pass(SECOND - TICK_NANOS);
+            assertThat(sick.consensus.member().disk().hungReadNanos()).isZero();
+
+            cluster.pass(2 * SECOND);
+            assertThat(sick.consensus.member().disk().hungReadNanos())
+                    .isBetween(2 * SECOND, 3 * SECOND);
+
+            sick.reads.oldestPageLoad = 0;
+            cluster.pass(TICK_NANOS);
+            assertThat(sick.consensus.member().disk().hungReadNanos()).isZero();
+        }
+
+        @Test
         void longApplyWithManyShortReadsChangesNothing() {
             OneMember leader = cluster.at(first);
             leader.isApplyStalled = true;

@@ -104,6 +104,12 @@ function diskTrouble(metrics) {
     ? [`The disk of the log${where} was slow for much of the last minute. Look for a throttled volume, or another program that writes to it.`] : [];
 }
 
+/** Whether a read from a database file hangs. The member still serves what it has in memory. */
+function readTrouble(metrics) {
+  return total(metrics, 'plinth_disk_read_stall_seconds') > 0
+    ? ['A read from the database file hangs. Look at the kernel’s log, and stop no other member.'] : [];
+}
+
 // The status tells alarms as "memberID:123 alarm:NOSPACE ", and other complaints in words.
 function showAlarms(errors, diskTexts) {
   byId('alarms-section').hidden = errors.length + diskTexts.length === 0;
@@ -204,7 +210,7 @@ async function refresh() {
     showMember(status, metrics, checks);
     showSpace(status, metrics);
     showLatency(metrics);
-    const diskTexts = diskTrouble(metrics);
+    const diskTexts = [...diskTrouble(metrics), ...readTrouble(metrics)];
     showAlarms(status.errors || [], diskTexts);
     showActivity(metrics);
     const failed = checks.filter((line) => line.startsWith('[-]')).length;
