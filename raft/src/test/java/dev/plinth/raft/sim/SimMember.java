@@ -703,12 +703,10 @@ final class SimMember {
     private boolean leavesNoVoter(ConfChangeV2 change) {
         List<Long> voters = new ArrayList<>(conf.voters());
         for (ConfChangeV2.Single single : change.changes()) {
-            voters.remove(single.nodeId());
-            if (single.type() == ConfChangeType.ADD_NODE && single.nodeId() != 0) {
-                voters.add(single.nodeId());
+            if (single.type() != ConfChangeType.UPDATE_NODE) {
+                voters.remove(single.nodeId());
             }
-            if (single.type() == ConfChangeType.UPDATE_NODE
-                    && conf.voters().contains(single.nodeId())) {
+            if (single.type() == ConfChangeType.ADD_NODE && single.nodeId() != 0) {
                 voters.add(single.nodeId());
             }
         }
