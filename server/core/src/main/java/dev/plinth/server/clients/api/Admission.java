@@ -111,6 +111,7 @@ final class Admission {
                 new LoadShedder(
                         context.measurements().clock(),
                         member::appliedIndex,
+                        member::lastLeaderLossNanos,
                         context.limits().requestTimeoutNanos(),
                         context.measurements().metrics(),
                         context.measurements().log());

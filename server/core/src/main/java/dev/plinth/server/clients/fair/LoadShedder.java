@@ -70,6 +70,7 @@ public final class LoadShedder {
 
     private final Clock clock;
     private final LongSupplier appliedIndex;
+    private final LongSupplier lastLeaderLossNanos;
     private final long timeoutNanosMax;
     private final Counter refusals;
     private final Log log;
@@ -104,16 +105,19 @@ public final class LoadShedder {
 
     /**
      * @param appliedIndex tells a store that is too slow from one that stands still
+     * @param lastLeaderLossNanos the monotonic time of the last election, or Long.MIN_VALUE
      * @param timeoutNanosMax the member's own timeout for a write
      */
     public LoadShedder(
             Clock clock,
             LongSupplier appliedIndex,
+            LongSupplier lastLeaderLossNanos,
             long timeoutNanosMax,
             Metrics metrics,
             Log log) {
         this.clock = clock;
         this.appliedIndex = appliedIndex;
+        this.lastLeaderLossNanos = lastLeaderLossNanos;
         this.timeoutNanosMax = timeoutNanosMax;
         this.refusals =
                 metrics.counter(
@@ -201,6 +205,15 @@ public final class LoadShedder {
         return entered.get() - served.get() - withdrawn.get();
     }
 
+    /**
+     * A leader that was replaced because its process stood still has counted no window meanwhile.
+     * It finds the writes of that time in its sockets, and needs as long to catch up as the others.
+     */
+    private boolean followsElection(long now) {
+        long lossNanos = lastLeaderLossNanos.getAsLong();
+        return lossNanos != Long.MIN_VALUE && now - lossNanos < STALL_ALLOWANCE_NANOS_MAX;
+    }
+
     private void endWindowIfDue(long now) {
         long nanos = now - windowStartNanos;
         if (nanos < WINDOW_NANOS) {
@@ -222,7 +235,7 @@ public final class LoadShedder {
             boolean isGrowing = enteredInWindow > GROWING_QUEUE_RATIO * appliedInWindow;
             overloadNanos = Math.min(ARMING_NANOS, overloadNanos + (isGrowing ? 2 : 1) * nanos);
             waitShare = WAIT_SHARE_MIN;
-            if (overloadNanos == ARMING_NANOS) {
+            if (overloadNanos == ARMING_NANOS && (isArmed || !followsElection(now))) {
                 armedUntilNanos = now + ARMED_NANOS;
                 isArmed = true;
             }

@@ -161,6 +161,11 @@ public final class ConsensusMember implements LocalMember {
     }
 
     @Override
+    public long lastLeaderLossNanos() {
+        return raft.status().lastLeaderLossNanos();
+    }
+
+    @Override
     public boolean isLearner() {
         ClusterMember self = membership.view().members().get(boxedId);
         return self != null && self.isLearner();

@@ -30,6 +30,11 @@ public interface LocalMember {
      */
     boolean expectsLeader();
 
+    /** When this member last lost a leader, as monotonic time; Long.MIN_VALUE if never. */
+    default long lastLeaderLossNanos() {
+        return Long.MIN_VALUE;
+    }
+
     /** Whether this member has no vote. */
     boolean isLearner();
 

@@ -28,12 +28,14 @@ final class LoadShedderTest {
     private final List<Connection> connections = new ArrayList<>();
     private long now;
     private long appliedIndex;
+    private long leaderLossNanos = Long.MIN_VALUE;
     private boolean isApplying = true;
 
     private final LoadShedder shedder =
             new LoadShedder(
                     TestClock.ofNanos(() -> MILLISECONDS.toNanos(now)),
                     () -> appliedIndex,
+                    () -> leaderLossNanos,
                     MILLISECONDS.toNanos(MEMBER_TIMEOUT),
                     new Metrics(),
                     log.log());
@@ -202,6 +204,27 @@ final class LoadShedderTest {
         run(10 * SECOND);
         assertThat(steady.late).isPositive();
         assertThat(steady.refused).isZero();
+    }
+
+    @Test
+    void leaderThatWasPausedAndReplacedRefusesNothing() {
+        Connection steady = offer(1, SECOND);
+        run(SECOND);
+        now += 5 * SECOND;
+        leaderLossNanos = MILLISECONDS.toNanos(now);
+        // These writes have waited in the socket.
+        steady.send(5 * SECOND);
+        run(20 * SECOND);
+        assertThat(steady.late).isPositive();
+        assertThat(steady.refused).isZero();
+    }
+
+    @Test
+    void overloadAfterAnElectionIsStillNoticed() {
+        Connection flood = offer(2 * CAPACITY_PER_MILLI, SECOND);
+        leaderLossNanos = MILLISECONDS.toNanos(now);
+        run(11 * SECOND);
+        assertThat(flood.refused).isPositive();
     }
 
     /** The writes of a stall are in the log, so later ones are late until all are applied. */
