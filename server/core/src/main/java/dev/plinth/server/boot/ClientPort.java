@@ -4,12 +4,14 @@ import com.google.protobuf.StringValue;
 import dev.plinth.server.boot.extension.ClientPorts;
 import dev.plinth.server.boot.process.ListenAddresses;
 import dev.plinth.server.boot.takeover.SocketTable;
+import dev.plinth.server.clients.budget.ConnectionPool;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.ServerStreamHandler;
 import dev.plinth.server.clients.call.UnaryHandler;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.http.HttpListener;
 import dev.plinth.server.clients.listener.ClientListener;
+import dev.plinth.server.clients.listener.ConnectionCharges;
 import dev.plinth.server.clients.listener.ConnectionDrain;
 import dev.plinth.server.clients.listener.ConnectionLimit;
 import dev.plinth.server.clients.listener.Destination;
@@ -59,9 +61,6 @@ final class ClientPort implements ClientPorts, AutoCloseable {
      */
     private static final long GRACE_NANOS = 500_000_000L;
 
-    /** File descriptors that clients leave to the rest of the member, as in etcd. */
-    private static final int RESERVED_FILES = 150;
-
     private static final String STOPPING = "the member is stopping";
 
     private final ServerConfig config;
@@ -76,7 +75,8 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     private final List<ClientListener> listeners = new ArrayList<>();
     private final List<HttpListener> httpListeners = new ArrayList<>();
 
-    private final MemberRouter router = new MemberRouter();
+    private final MemberRouter router;
+    private final ConnectionCharges metricsCharges;
     private final SharedServices sharedServices;
 
     /** The services of the main store, as opposed to a keyspace's. {@link #serve} creates them. */
@@ -110,7 +110,10 @@ final class ClientPort implements ClientPorts, AutoCloseable {
             BoundPorts ports,
             ListenerSecurity security,
             @Nullable ConnectionLimit connectionLimit,
+            MemoryBudget memory,
             Log log) {
+        this.router = new MemberRouter(new ConnectionCharges(memory, ConnectionPool.Port.CLIENTS));
+        this.metricsCharges = new ConnectionCharges(memory, ConnectionPool.Port.METRICS);
         this.config = config;
         this.eventLoops = eventLoops;
         this.ports = ports;
@@ -130,20 +133,24 @@ final class ClientPort implements ClientPorts, AutoCloseable {
             SocketLoops eventLoops,
             BoundPorts ports,
             ListenerSecurity security,
+            MemoryBudget memory,
             Log log) {
         ConnectionLimit connections = connectionLimit(ProcessMetrics.filesMax(), log);
-        return new ClientPort(config, eventLoops, ports, security, connections, log);
+        if (connections != null) {
+            memory.connections().limitCount(connections.connectionsMax());
+        }
+        return new ClientPort(config, eventLoops, ports, security, connections, memory, log);
     }
 
     /** Throws if the process may not open enough files to have any clients. */
     static void requireEnoughFiles() throws StartException {
         long filesMax = ProcessMetrics.filesMax();
-        if (filesMax != 0 && filesMax <= RESERVED_FILES) {
+        if (filesMax != 0 && filesMax <= ConnectionLimit.RESERVED_FILES) {
             throw new StartException(
                     String.format(
                             Locale.ROOT,
                             "file descriptor limit is too low: needs more than %d, found %d",
-                            RESERVED_FILES,
+                            ConnectionLimit.RESERVED_FILES,
                             filesMax));
         }
     }
@@ -157,7 +164,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         if (filesMax == 0) {
             return null;
         }
-        int connectionsMax = Math.clamp(filesMax - RESERVED_FILES, 1, Integer.MAX_VALUE);
+        int connectionsMax = ConnectionLimit.filesForConnections();
         return new ConnectionLimit(
                 connectionsMax,
                 () ->
@@ -196,13 +203,12 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                 } catch (IOException e) {
                     throw new StartException(ListenAddresses.bindErrorMessage(url, e), e);
                 }
-                // No connection limit: probes must get a response even when clients have reached
-                // the limit.
+                // This port never stops accepting, because probes must always get a response.
                 httpListeners.add(
                         HttpListener.startWithRouter(
                                 socket,
                                 security.forMetricsUrl(url),
-                                Router.to(new Destination(/* methods= */ null, http)),
+                                metricsCharges.routerTo(new Destination(/* methods= */ null, http)),
                                 /* connectionLimit= */ null));
 
                 log.info("serving metrics", "address", url.text());

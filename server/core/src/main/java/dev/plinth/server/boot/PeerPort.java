@@ -4,6 +4,9 @@ import dev.plinth.raft.WireForm;
 import dev.plinth.server.boot.extension.StartingMember;
 import dev.plinth.server.boot.process.ListenAddresses;
 import dev.plinth.server.boot.takeover.SocketTable;
+import dev.plinth.server.clients.budget.ConnectionPool;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.listener.ConnectionCharges;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.config.FeatureGates.Gate;
@@ -275,7 +278,8 @@ final class PeerPort {
             SnapshotSink snapshots,
             LeaseCalls leases,
             PromotionEndpoint promotions,
-            HashEndpoint hashes)
+            HashEndpoint hashes,
+            MemoryBudget memory)
             throws StartException {
         PeerRouter router =
                 new PeerRouter(
@@ -288,7 +292,8 @@ final class PeerPort {
         addedEndpoints.forEach(router::add);
         for (BoundPorts.Port port : ports) {
             String address = port.url().address();
-            PeerListener listener = startListener(port.url(), port.getOrBindSocket(), router);
+            PeerListener listener =
+                    startListener(port.url(), port.getOrBindSocket(), router, memory);
             parts.onClose(
                     "peer listener",
                     () -> {
@@ -307,13 +312,15 @@ final class PeerPort {
     }
 
     private PeerListener startListener(
-            ListenUrl url, ListeningSocket socket, PeerRequests requests) {
+            ListenUrl url, ListeningSocket socket, PeerRequests requests, MemoryBudget memory) {
+        ConnectionCharges charges = new ConnectionCharges(memory, ConnectionPool.Port.PEERS);
         return PeerListener.start(
                 socket,
                 timeouts.readNanos(),
                 url.isSecure() ? security.listening() : null,
                 requests,
-                () -> clientSetup.get());
+                () -> clientSetup.get(),
+                connection -> charges.add(connection, url.isSecure()));
     }
 
     private ListeningSocket bind(ListenUrl url) throws StartException {
@@ -342,6 +349,7 @@ final class PeerPort {
                         return log;
                     }
                 };
+        MemoryBudget memory = MemoryBudget.ofProcess();
         List<Runnable> closers = new ArrayList<>();
         StartingMember.Listening all = () -> closers.forEach(Runnable::run);
         try {
@@ -355,7 +363,8 @@ final class PeerPort {
                         startListener(
                                 url,
                                 boundPort == null ? bind(url) : boundPort.getOrBindSocket(),
-                                requests);
+                                requests,
+                                memory);
                 // The member needs its own ports later, so their sockets stay bound.
                 closers.add(
                         boundPort == null

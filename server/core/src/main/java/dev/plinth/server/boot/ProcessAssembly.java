@@ -175,7 +175,13 @@ final class ProcessAssembly {
                         () -> lifecycle.requestRestart(/* isRepair= */ true));
         parts.onClose("peers", transport);
         ClientPort clients =
-                ClientPort.open(config, sockets, ports, checked.listenerSecurity(), log);
+                ClientPort.open(
+                        config,
+                        sockets,
+                        ports,
+                        checked.listenerSecurity(),
+                        member.services().memory(),
+                        log);
         CertificateMetrics.register(
                 metrics,
                 Stream.concat(clients.security().tlsContexts(), peerPort.security().tlsContexts())
@@ -216,7 +222,8 @@ final class ProcessAssembly {
                                         auth.isEnabled()
                                                 ? auth.callerOfToken(token)
                                                 : Caller.NOBODY)),
-                member.hashEndpoint());
+                member.hashEndpoint(),
+                services.memory());
         DiskWatchdog watchdog = assembly.watchdog();
         RootUserBootstrap rootBootstrap =
                 new RootUserBootstrap(

@@ -194,7 +194,8 @@ final class ScratchMember {
                         PeerTimeouts.DEFAULT.readNanos(),
                         security.listening(),
                         router,
-                        /* clientSetup= */ () -> null);
+                        /* clientSetup= */ () -> null,
+                        /* onAccepted= */ _ -> {});
         host.parts().onClose("peer listener", listener);
     }
 

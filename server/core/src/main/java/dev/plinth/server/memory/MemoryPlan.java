@@ -8,7 +8,7 @@ package dev.plinth.server.memory;
  *  container = heap + process + network + backup + 2 x index
  *  heap      = own + write buffer + transaction + listing + log + forwarded proposals
  *              + shared + overcommit (+ the pools of keyspaces)
- *  shared    = settings + tokens + leases + watchers + open calls + requests
+ *  shared    = settings + tokens + leases + watchers + open calls + connections + requests
  * </pre>
  *
  * <p>The <i>log</i> is the raft entries that are kept in memory, and a <i>tenant</i> is a keyspace.
@@ -40,6 +40,9 @@ public record MemoryPlan(long heapBytes, boolean hasKeyspaces) {
     /** The other users of the shared part leave this much of it to requests. */
     public static final long REQUEST_BYTES_MIN = 8L << 20;
 
+    /** New connections may take this much of {@link #REQUEST_BYTES_MIN} if nothing else is free. */
+    public static final long NEW_CONNECTION_BYTES = 2L << 20;
+
     /**
      * An overcommitted byte counts this many times against {@link #unreservedBytes}, because it is
      * on the heap.
@@ -63,6 +66,10 @@ public record MemoryPlan(long heapBytes, boolean hasKeyspaces) {
      * the heap.
      */
     private static final int HEAP_DIVISOR = 8;
+
+    // gRPC's own window begins with the first size, and grows to the second.
+    private static final int PROXY_WINDOW_BYTES_MIN = 1 << 20;
+    public static final int PROXY_WINDOW_BYTES_MAX = 8 << 20;
 
     private static final int LEASE_HEAP_DIVISOR = 3;
     private static final long SHARED_BYTES_MIN = 16L << 20;
@@ -141,7 +148,10 @@ public record MemoryPlan(long heapBytes, boolean hasKeyspaces) {
         return heapBytes / 64;
     }
 
-    /** The limit for the main store's settings and tokens, and all leases, watchers and calls. */
+    /**
+     * The limit for the main store's settings and tokens, and all leases, watchers, calls and
+     * connections.
+     */
     public long sharedBytes() {
         long rest =
                 heapBytes
@@ -213,6 +223,11 @@ public record MemoryPlan(long heapBytes, boolean hasKeyspaces) {
         return heapBytes / HEAP_DIVISOR;
     }
 
+    /** The charge for a connection in the shared part, including its memory outside the heap. */
+    public static long connectionBytes(boolean hasTls) {
+        return BYTES_PER_CONNECTION + (hasTls ? NATIVE_BYTES_PER_CONNECTION : 0);
+    }
+
     /** How many calls one connection may have open. */
     public long streamsMax() {
         return heapBytes / HEAP_BYTES_PER_STREAM;
@@ -278,6 +293,11 @@ public record MemoryPlan(long heapBytes, boolean hasKeyspaces) {
     public long indexBytes(long memoryBytes, long backupBufferBytes) {
         // Whatever the budget counts may be in the network's buffers instead of the heap.
         long networkBytes = budgetBytes() + unreservedBytes(budgetBytes());
+        // Connections take the rest of the shared part before they make the budget smaller.
+        networkBytes +=
+                Math.ceilDiv(
+                        (sharedBytes() - budgetBytes()) * NATIVE_BYTES_PER_CONNECTION,
+                        connectionBytes(/* hasTls= */ true));
         long rest =
                 memoryBytes
                         - Math.min(heapBytes, memoryBytes / 2)
@@ -292,6 +312,19 @@ public record MemoryPlan(long heapBytes, boolean hasKeyspaces) {
                             + backupBufferBytes;
         }
         return Math.max(INDEX_BYTES_MIN, rest / 2);
+    }
+
+    /**
+     * The limit for what members send to {@code grpc-proxy} ahead of its clients' streams. It is in
+     * the network's buffers, and takes the place of the key index.
+     */
+    public long proxyWindowsBytes() {
+        return heapBytes / 4;
+    }
+
+    /** The flow-control window of each stream from a member to {@code grpc-proxy}. */
+    public int proxyStreamWindowBytes() {
+        return Math.clamp(heapBytes / 256, PROXY_WINDOW_BYTES_MIN, PROXY_WINDOW_BYTES_MAX);
     }
 
     /** The memory for sorting keys while the key index is rebuilt. */

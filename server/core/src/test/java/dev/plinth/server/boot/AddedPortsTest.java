@@ -37,6 +37,7 @@ class AddedPortsTest {
                             new BoundPorts(
                                     config.listeners(), loops, new SocketTable(QuietLog.create())),
                             new ListenerSecurity(/* client= */ null, /* metrics= */ null),
+                            MemoryBudget.unbounded(),
                             QuietLog.create());
             FutureTask<AutoCloseable> opening =
                     new FutureTask<>(() ->

@@ -32,7 +32,11 @@ final class MemoryPlanTest {
                     "leaseBytes",
                     "settingBytes",
                     "tokenBytes",
+                    "connectionBytes",
                     "unreadBytesPerConnection",
+                    // Only the proxy has these.
+                    "proxyWindowsBytes",
+                    "proxyStreamWindowBytes",
                     // These are not charged: a limit for one connection, and memory for a start.
                     "streamsMax",
                     "indexRebuildBytes");
@@ -100,6 +104,13 @@ final class MemoryPlanTest {
         pools.put("process", MemoryPlan.PROCESS_BYTES);
         pools.put("budgetBytes", limit(plan, Kind.REQUESTS));
         pools.put("unreservedBytes", limit(plan, Kind.UNRESERVED));
+        // Each further connection takes more from the budget than it needs outside the heap.
+        long besideBudget = limit(plan, Kind.SHARED) - limit(plan, Kind.REQUESTS);
+        pools.put(
+                "connectionBytes",
+                besideBudget
+                        / MemoryPlan.connectionBytes(/* hasTls= */ true)
+                        * MemoryPlan.NATIVE_BYTES_PER_CONNECTION);
         pools.put("backupBufferBytesMax", (plan.hasKeyspaces() ? 2 : 1) * backupBytes);
         pools.put("indexBytes", 2 * plan.indexBytes(containerMiB * MIB, backupBytes));
         if (plan.hasKeyspaces()) {
@@ -135,6 +146,20 @@ final class MemoryPlanTest {
     }
 
     @Test
+    void proxyHasRoomForItsWindowsInsteadOfAnIndexAndABackup() {
+        for (long containerMiB : containersFrom(256)) {
+            MemoryPlan plan = planFor(containerMiB);
+            Map<String, Long> outside = nativePools(plan, containerMiB);
+            outside.keySet().removeAll(Set.of("indexBytes", "backupBufferBytesMax"));
+            outside.put("proxyWindowsBytes", plan.proxyWindowsBytes());
+
+            assertThat(plan.heapBytes() + sum(outside))
+                    .as(() -> containerMiB + " MiB: " + outside)
+                    .isLessThanOrEqualTo(containerMiB * MIB);
+        }
+    }
+
+    @Test
     void eachLimitOfThePlanIsInASum() {
         MemoryPlan plan = planFor(4096).withKeyspaces();
         Set<String> known = new TreeSet<>(WITHIN_OTHER_POOLS);
@@ -154,7 +179,7 @@ final class MemoryPlanTest {
     @CsvSource({
         "256, 88, 34, 12, 9011",
         "512, 116, 47, 115, 11878",
-        "4096, 1012, 506, 1077, 32384"
+        "4096, 1012, 506, 1066, 32384"
     })
     void sizesAreThoseOfTheManual(
             long containerMiB, long heapMiB, long budgetMiB, long indexMiB, int txnItems) {

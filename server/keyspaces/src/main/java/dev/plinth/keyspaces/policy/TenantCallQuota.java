@@ -14,7 +14,15 @@ final class TenantCallQuota implements CallQuota {
     /** An eighth of the quota is kept for the <i>exempt</i> calls, which renew leases. */
     private static final int RESERVE_DIVISOR = 8;
 
+    /** Calls without a login get this fraction of the quota, and logins as much on top of it. */
+    private static final int ANONYMOUS_DIVISOR = 16;
+
+    /** The smallest quota must still let a client log in. */
+    private static final long ANONYMOUS_BYTES_MIN = 8 << 10;
+
     private final AtomicLong usedBytes = new AtomicLong();
+    private final AtomicLong anonymousBytes = new AtomicLong();
+    private final ReservedCapacity forLogins = new ReservedCapacity(this::anonymousBytesMax);
     private final MemoryQuota quota;
     private final ReservedCapacity reservedCapacity;
 
@@ -64,5 +72,53 @@ final class TenantCallQuota implements CallQuota {
     public void release(long bytes) {
         usedBytes.addAndGet(-bytes);
         quota.refresh();
+    }
+
+    @Override
+    public CallQuota withoutLogin(boolean isLogin) {
+        return new WithoutLogin(isLogin ? forLogins : reservedCapacity);
+    }
+
+    private long anonymousBytesMax() {
+        return Math.max(ANONYMOUS_BYTES_MIN, quota.limitBytes() / ANONYMOUS_DIVISOR);
+    }
+
+    /** The part of the quota for calls without a login. */
+    private final class WithoutLogin implements CallQuota {
+        private final ReservedCapacity capacity;
+
+        WithoutLogin(ReservedCapacity capacity) {
+            this.capacity = capacity;
+        }
+
+        @Override
+        public boolean isBounded() {
+            return true;
+        }
+
+        @Override
+        public ReservedCapacity reservedCapacity() {
+            return capacity;
+        }
+
+        @Override
+        public void charge(long bytes, boolean isExempt) throws RefusedException {
+            long limit = anonymousBytesMax();
+            long used = anonymousBytes.getAndAdd(bytes);
+            // A refusal reports no shortage, because other keyspaces could lose connections by
+            // that.
+            if (used + bytes > limit || TenantCallQuota.this.wouldRefuse(bytes)) {
+                anonymousBytes.addAndGet(-bytes);
+                throw TenantPolicy.refusal("calls without a login", used, limit, "log in");
+            }
+            usedBytes.addAndGet(bytes);
+            quota.refresh();
+        }
+
+        @Override
+        public void release(long bytes) {
+            anonymousBytes.addAndGet(-bytes);
+            TenantCallQuota.this.release(bytes);
+        }
     }
 }

@@ -7,6 +7,7 @@ import dev.plinth.keyspaces.local.LocalKeyspaces;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.server.state.cluster.ClusterView;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -55,6 +56,9 @@ public final class ConnectionRouter {
 
     /** The connections that are in their handshake or were refused; the oldest first. */
     private final SequencedSet<RoutedConnection> unrouted = new LinkedHashSet<>();
+
+    /** Each owner's connections that were not admitted when last asked; the oldest first. */
+    private final Map<Object, SequencedSet<RoutedConnection>> notAdmitted = new HashMap<>();
 
     private volatile @Nullable CachedRules cachedRules;
 
@@ -142,6 +146,7 @@ public final class ConnectionRouter {
         remove(routed);
         bindings.put(routed, new Binding(clientInfo, new ToMain(), /* clusterId= */ 0));
         quotas.add(ConnectionQuotas.MAIN);
+        notAdmitted.computeIfAbsent(ConnectionQuotas.MAIN, _ -> new LinkedHashSet<>()).add(routed);
     }
 
     /**
@@ -169,7 +174,14 @@ public final class ConnectionRouter {
         if (unrouted.remove(routed)) {
             quotas.remove(ConnectionQuotas.UNROUTED);
         } else if (binding != null) {
-            quotas.remove(quotaOwner(binding.verdict()));
+            Object owner = quotaOwner(binding.verdict());
+            quotas.remove(owner);
+            notAdmitted.computeIfPresent(
+                    owner,
+                    (_, others) -> {
+                        others.remove(routed);
+                        return others.isEmpty() ? null : others;
+                    });
         }
     }
 
@@ -258,7 +270,7 @@ public final class ConnectionRouter {
 
     /** Whether {@link #bind} would refuse a further connection of a keyspace. */
     synchronized boolean isAtConnectionLimit(long clusterId) {
-        return !quotas.hasRoom(clusterId) && quotas.keyspaceWithMoreThan(clusterId) == null;
+        return !quotas.hasRoom(clusterId) && chooseDisplaced(clusterId) == null;
     }
 
     private Verdict decide(RoutingRules rules, ClientInfo clientInfo, boolean mayWait) {
@@ -316,19 +328,18 @@ public final class ConnectionRouter {
     }
 
     /**
-     * Binds a connection if its store has room, or can displace a connection of another keyspace,
-     * and refuses it otherwise. Returns the action to run outside the lock.
+     * Binds a connection if its store has room, or can displace another connection, and refuses it
+     * otherwise. Returns the action to run outside the lock.
      */
     private Runnable bind(RoutedConnection routed, ClientInfo clientInfo, Verdict wanted) {
         remove(routed);
         if (wanted instanceof Refused || quotas.hasRoom(quotaOwner(wanted))) {
             return addBinding(routed, clientInfo, wanted);
         }
-        Object largestKeyspace = quotas.keyspaceWithMoreThan(quotaOwner(wanted));
-        if (largestKeyspace == null) {
+        RoutedConnection displaced = chooseDisplaced(quotaOwner(wanted));
+        if (displaced == null) {
             return addBinding(routed, clientInfo, new Refused(Refusal.TOO_MANY_CONNECTIONS));
         }
-        RoutedConnection displaced = connectionsOf(largestKeyspace).findFirst().orElseThrow();
         remove(displaced);
         Runnable action = addBinding(routed, clientInfo, wanted);
         return () -> {
@@ -337,11 +348,39 @@ public final class ConnectionRouter {
         };
     }
 
+    /**
+     * Chooses the connection that makes room for one of {@code owner}; null if there is none. It is
+     * one of a keyspace that has more, or else the owner's oldest that has done no work.
+     */
+    private @Nullable RoutedConnection chooseDisplaced(Object owner) {
+        Object largestKeyspace = quotas.keyspaceWithMoreThan(owner);
+        RoutedConnection unused =
+                oldestNotAdmitted(largestKeyspace == null ? owner : largestKeyspace);
+        return unused != null || largestKeyspace == null
+                ? unused
+                : connectionsOf(largestKeyspace).findFirst().orElseThrow();
+    }
+
+    private @Nullable RoutedConnection oldestNotAdmitted(Object owner) {
+        SequencedSet<RoutedConnection> candidates = notAdmitted.get(owner);
+        while (candidates != null && !candidates.isEmpty()) {
+            if (!candidates.getFirst().isAdmitted()) {
+                return candidates.getFirst();
+            }
+            candidates.removeFirst();
+        }
+        return null;
+    }
+
     private Runnable addBinding(RoutedConnection routed, ClientInfo clientInfo, Verdict verdict) {
         bindings.put(routed, new Binding(clientInfo, verdict, chosenClusterId(clientInfo)));
         quotas.add(quotaOwner(verdict));
         if (verdict instanceof Refused) {
             unrouted.add(routed);
+        } else {
+            notAdmitted
+                    .computeIfAbsent(quotaOwner(verdict), _ -> new LinkedHashSet<>())
+                    .add(routed);
         }
         return switch (verdict) {
             case ToMain _ -> routed::serveMain;

@@ -22,4 +22,10 @@ public interface RoutedConnection {
 
     /** Closes the connection without sending an error. */
     void abort();
+
+    /**
+     * Whether the client has made a call, with a login if its store requires one. Unlike the other
+     * methods, this runs with the router's lock.
+     */
+    boolean isAdmitted();
 }

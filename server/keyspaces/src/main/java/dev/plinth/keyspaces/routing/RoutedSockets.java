@@ -7,6 +7,7 @@ import dev.plinth.server.clients.activity.Origin;
 import dev.plinth.server.clients.listener.Destination;
 import dev.plinth.server.clients.listener.Router;
 import dev.plinth.server.clients.serving.StoreServices;
+import dev.plinth.server.http2.ConnectionActivity;
 import dev.plinth.server.http2.ConnectionHandler;
 import dev.plinth.server.http2.ConnectionMemory;
 import dev.plinth.server.lifecycle.StartException;
@@ -115,7 +116,7 @@ final class RoutedSockets {
     Router listenerRouter(int port) {
         return new Router() {
             @Override
-            public void accepted(Channel channel) {
+            public void accepted(Channel channel, boolean hasTls) {
                 Connection connection = connection(channel);
                 memory.addAccepted(channel, ConnectionQuotas.UNROUTED);
                 router.addHandshaking(connection);
@@ -196,10 +197,12 @@ final class RoutedSockets {
 
     private final class Connection implements RoutedConnection {
         private final Channel channel;
+        private final ConnectionActivity activity;
         private volatile @Nullable Consumer<Destination> onDestination;
 
         Connection(Channel channel) {
             this.channel = channel;
+            this.activity = ConnectionActivity.of(channel);
         }
 
         /**
@@ -298,6 +301,11 @@ final class RoutedSockets {
             // Remove the listener afterwards, because a connection may wait many times, and then
             // stay open for days.
             var _ = pending.addListener(_ -> channel.closeFuture().removeListener(cancel));
+        }
+
+        @Override
+        public boolean isAdmitted() {
+            return activity.isAdmitted();
         }
 
         @Override

@@ -130,6 +130,11 @@ class MovingNamesTest {
         public void waitForKeyspace() {}
 
         @Override
+        public boolean isAdmitted() {
+            return true;
+        }
+
+        @Override
         public void abort() {}
     }
 

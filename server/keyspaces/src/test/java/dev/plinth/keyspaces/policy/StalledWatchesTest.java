@@ -16,6 +16,7 @@ import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.clients.policy.WatchLimiter;
+import dev.plinth.server.http2.ConnectionActivity;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.Headers;
 import java.net.InetAddress;
@@ -110,7 +111,10 @@ final class StalledWatchesTest {
         becomeKeyspace();
         Client frozen =
                 Client.ofConnection(
-                        new InetSocketAddress(InetAddress.getLoopbackAddress(), 1), null, false);
+                        new InetSocketAddress(InetAddress.getLoopbackAddress(), 1),
+                        null,
+                        false,
+                        new ConnectionActivity());
         for (int i = 0; i < STREAMS; i++) {
             var _ = watch(VALUE_BYTES, frozen);
         }

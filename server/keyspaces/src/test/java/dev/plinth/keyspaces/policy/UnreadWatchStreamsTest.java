@@ -13,6 +13,7 @@ import dev.plinth.server.clients.api.ServiceSurroundings;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.http2.ConnectionActivity;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.GrpcRequestHandler;
 import dev.plinth.server.rpc.Meter;
@@ -72,7 +73,9 @@ final class UnreadWatchStreamsTest {
         client =
                 new PausedClient(
                         new GrpcRequestHandler(
-                                methods, Client.ofConnection(address, null, false), null));
+                                methods,
+                                Client.ofConnection(address, null, false, new ConnectionActivity()),
+                                null));
     }
 
     @AfterEach

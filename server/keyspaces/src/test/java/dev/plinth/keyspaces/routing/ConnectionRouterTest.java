@@ -29,6 +29,7 @@ class ConnectionRouterTest {
     private static final class Client implements RoutedConnection {
         final ClientInfo clientInfo;
         String state = "new";
+        boolean isAdmitted = true;
         @Nullable Replica replica;
 
         Client(ClientInfo clientInfo) {
@@ -62,6 +63,11 @@ class ConnectionRouterTest {
         }
 
         @Override
+        public boolean isAdmitted() {
+            return isAdmitted;
+        }
+
+        @Override
         public void abort() {
             state = "cut";
         }
@@ -77,6 +83,26 @@ class ConnectionRouterTest {
     private Keyspace running(int id, String clientNames) {
         keyspaces.running.put((long) id, FakeKeyspaces.replica(id, null));
         return keyspace("k" + id, id, ACTIVE, address(id, "", clientNames));
+    }
+
+    @Test
+    void connectionsThatHaveDoneNoWorkGiveWayBeforeAnyIsRefused() {
+        keyspaces.set(Address.NONE, running(1, ""));
+        Client working = connect(1, "");
+        List<Client> idle = new ArrayList<>();
+        for (int i = 0; i < FILES; i++) {
+            idle.add(connect(1, ""));
+            idle.getLast().isAdmitted = false;
+        }
+
+        assertThat(connect(1, "").state).isEqualTo("served");
+        assertThat(List.of(working.state, idle.getFirst().state, idle.getLast().state))
+                .containsExactly("served", "cut", "served");
+        assertThat(router.isAtConnectionLimit(1)).isFalse();
+
+        idle.forEach(each -> each.isAdmitted = true);
+        assertThat(router.isAtConnectionLimit(1)).isTrue();
+        assertThat(connect(1, "").state).isEqualTo(Refusal.TOO_MANY_CONNECTIONS.label());
     }
 
     @Test

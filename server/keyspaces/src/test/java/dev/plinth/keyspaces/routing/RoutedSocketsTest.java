@@ -102,7 +102,7 @@ class RoutedSocketsTest {
         EmbeddedChannel socket =
                 new EmbeddedChannel(listener, DefaultChannelId.newInstance(), true, false);
         sockets.add(socket);
-        routedSockets.listenerRouter(MAIN).accepted(socket);
+        routedSockets.listenerRouter(MAIN).accepted(socket, /* hasTls= */ true);
         return socket;
     }
 

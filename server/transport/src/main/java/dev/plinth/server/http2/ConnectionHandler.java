@@ -84,6 +84,23 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
         return first == null ? channel.close() : first.close();
     }
 
+    /**
+     * Closes a connection of any protocol without waiting for its client. With HTTP/2, it first
+     * tells the client which requests it has not seen. Any thread may call this.
+     */
+    public static void dismiss(Channel channel) {
+        if (!channel.eventLoop().inEventLoop()) {
+            channel.eventLoop().execute(() -> dismiss(channel));
+            return;
+        }
+        ConnectionHandler handler = channel.pipeline().get(ConnectionHandler.class);
+        if (handler == null || handler.connection == null) {
+            var _ = closeAbruptly(channel);
+        } else {
+            handler.connection.dismiss();
+        }
+    }
+
     private ServerConnection connection() {
         return Objects.requireNonNull(connection);
     }

@@ -67,6 +67,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
     private final Http2FrameWriter out;
     private final Sender sender;
     private final FloodGuard floodGuard;
+    private final ConnectionActivity activity;
     private final PingPolicy keepAlive;
     private final BandwidthPings bandwidthPings;
     private final RequestHead head = new RequestHead();
@@ -125,6 +126,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
                         bandwidthPings,
                         this::responseEnded,
                         this::parkUnconsumedBytes);
+        this.activity = ConnectionActivity.of(ctx.channel());
         this.floodGuard = new FloodGuard(clock);
         this.keepAlive =
                 new PingPolicy(
@@ -211,6 +213,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         extraHeaderBytes += extraBytes;
         ServerStream stream = new ServerStream(this, streamId, extraBytes, streams.size());
         streams.add(stream);
+        activity.countRequest();
         setUnchargedBytes(stream, STREAM_OVERHEAD_BYTES + head.heapBytes());
         if (streams.size() == streamsMax) {
             onStreamLimitReached.run();
@@ -512,6 +515,9 @@ final class ServerConnection implements Http2FrameReader.Listener {
             recentStreams.markFinished(stream.id);
         }
         streams.remove(stream);
+        if (streams.isEmpty()) {
+            activity.markIdle();
+        }
         extraHeaderBytes -= stream.extraHeaderBytes;
         streamMemoryBytes -= stream.unconsumedBytes + stream.unchargedBytes;
         sender.forget(stream);
@@ -611,6 +617,14 @@ final class ServerConnection implements Http2FrameReader.Listener {
     /** Discards all that the client still sends. Safe from within a read or a write. */
     void stopReading() {
         state = State.ENDED;
+    }
+
+    /** Closes the connection at once. Its client may repeat the requests that are on their way. */
+    void dismiss() {
+        if (state != State.ENDED) {
+            refuseFurtherStreams();
+        }
+        closeAbruptly();
     }
 
     /** Closes all streams and the socket at once. */

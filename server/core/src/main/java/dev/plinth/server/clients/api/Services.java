@@ -199,7 +199,7 @@ public final class Services {
             ExemptRequests exempt = RateLimitMatcher.exemptRequestsOf(method.descriptor());
             // A keyspace's policy has a quota for open calls. The main store charges its budget.
             return storeQuota.isBounded()
-                    ? OpenCallCharge.wrap(method, quota, exempt)
+                    ? OpenCallCharge.wrap(method, quota, callers, exempt)
                     : MainStoreCalls.wrap(method, context.memory(), callers, exempt);
         });
         return all;

@@ -113,6 +113,7 @@ public final class MemoryBudget {
     private final AtomicLong backlogBytes = new AtomicLong();
     private final AtomicLong watcherBytes = new AtomicLong();
     private final OpenCallMemory openCalls = new OpenCallMemory(this);
+    private final ConnectionPool connections = new ConnectionPool(this);
     private final AtomicLong unreservedBytes = new AtomicLong();
     private final Map<Use, Counts> counts = new EnumMap<>(Use.class);
     private final AtomicBoolean isCheckScheduled = new AtomicBoolean();
@@ -227,14 +228,15 @@ public final class MemoryBudget {
     }
 
     /**
-     * The memory of leases, watchers, open calls, settings and tokens. Calls do not wait for it,
-     * because it may never be released.
+     * The memory of leases, watchers, open calls, connections, settings and tokens. Calls do not
+     * wait for it, because it may never be released.
      */
     private long lastingBytes() {
         return leaseBytes.getAsLong()
                 + watcherBytes.get()
                 + openCalls.usedBytes()
                 + openCalls.headerBytes()
+                + connections.usedBytes()
                 + settingAndTokenBytes.getAsLong();
     }
 
@@ -287,7 +289,7 @@ public final class MemoryBudget {
      * Tells the quotas that this store's use has changed, so that the limits of all stores can
      * follow.
      */
-    private void refreshQuotas() {
+    void refreshQuotas() {
         requestQuota.refresh();
         sharedQuota.refresh();
     }
@@ -305,6 +307,13 @@ public final class MemoryBudget {
 
     private Counts countsOf(Use use) {
         return Objects.requireNonNull(counts.get(use));
+    }
+
+    /** Creates the budget of a process that has no store, such as a proxy. */
+    public static MemoryBudget ofProcess() {
+        MemoryPlan plan = MemoryPlan.ofProcess();
+        return new MemoryBudget(
+                plan.budgetBytes(), plan, /* leaseBytes= */ () -> 0, new StoreQuotas());
     }
 
     public static MemoryBudget unbounded() {
@@ -369,7 +378,10 @@ public final class MemoryBudget {
      */
     private long bytesForPools(long sharedBytes, long requestBytes) {
         long keptBytes = bytesKeptForRequests(sharedBytes);
-        long bytesMin = keptBytes - Math.min(openCalls.usedBytes(), keptBytes / 2);
+        long bytesMin =
+                keptBytes
+                        - Math.min(openCalls.usedBytes(), keptBytes / 2)
+                        - Math.min(connections.usedBytes(), keptBytes / 4);
         return Math.min(Math.max(sharedBytes - lastingBytes(), bytesMin), requestBytes);
     }
 
@@ -425,7 +437,7 @@ public final class MemoryBudget {
 
     /**
      * Sets the timer that calls {@link #secondPassed}. It does so only while a request is arriving,
-     * a call or stream is waiting, or a response is unread.
+     * a call or stream is waiting, a response is unread, or many connections are provisional.
      */
     public void setTimer(ScheduledExecutorService newTimer) {
         timer = newTimer;
@@ -456,6 +468,7 @@ public final class MemoryBudget {
             if (!arrivingRequests.isEmpty()
                     || waitingCalls() > 0
                     || !backlogWaiters.isEmpty()
+                    || connections.mayHaveToGiveWay()
                     || evictor.hasHolders()) {
                 scheduleCheck();
             }
@@ -474,6 +487,7 @@ public final class MemoryBudget {
         incoming.secondPassed();
         outgoing.secondPassed();
         evictor.secondPassed();
+        connections.trim();
         if (waitingCalls() > 0) {
             reportShortage();
         }
@@ -549,6 +563,11 @@ public final class MemoryBudget {
     /** The memory of the main store's open calls. Those of keyspaces have a pool of their own. */
     public OpenCallMemory openCalls() {
         return openCalls;
+    }
+
+    /** The memory of the process's connections, except for those that keyspaces charge. */
+    public ConnectionPool connections() {
+        return connections;
     }
 
     /**

@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.call;
 
 import dev.plinth.server.clients.activity.Origin;
+import dev.plinth.server.http2.ConnectionActivity;
 import dev.plinth.server.rpc.Call;
 import java.net.SocketAddress;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -22,7 +23,8 @@ import org.jspecify.annotations.Nullable;
  *     shares a queue in the fair scheduler
  * @param abandonedBytes the memory of its cancelled calls that still wait for a thread
  * @param waitingWrites how many of its writes wait for the member
- * @param hasLoggedIn whether {@link MainStoreCalls} has seen one of its calls with a valid login
+ * @param hasLoggedIn whether {@link LoginCheck} has seen one of its calls with a valid login
+ * @param activity the record of its connection; null if a service makes the calls
  */
 public record Client(
         Origin origin,
@@ -32,7 +34,8 @@ public record Client(
         FlowCache flowCache,
         AtomicLong abandonedBytes,
         AtomicInteger waitingWrites,
-        AtomicBoolean hasLoggedIn) {
+        AtomicBoolean hasLoggedIn,
+        @Nullable ConnectionActivity activity) {
     /**
      * Creates the client of a gRPC connection.
      *
@@ -40,7 +43,10 @@ public record Client(
      * @param isCommonNameUser whether that common name identifies the client's user
      */
     public static Client ofConnection(
-            SocketAddress address, @Nullable String commonName, boolean isCommonNameUser) {
+            SocketAddress address,
+            @Nullable String commonName,
+            boolean isCommonNameUser,
+            ConnectionActivity activity) {
         return new Client(
                 Origin.of(address, commonName == null ? "" : commonName),
                 address,
@@ -49,11 +55,24 @@ public record Client(
                 new FlowCache(),
                 new AtomicLong(),
                 new AtomicInteger(),
-                new AtomicBoolean());
+                activity.hasLoggedIn(),
+                activity);
     }
 
-    /** A client for which the JSON gateway or another service makes a call. */
+    /** A client for which a service makes a call. */
     public static Client local(Origin origin, @Nullable String certificateUser) {
+        return local(origin, certificateUser, /* activity= */ null);
+    }
+
+    /** A client of the JSON gateway. As in etcd, its certificate names no user. */
+    public static Client ofGateway(Origin origin, ConnectionActivity activity) {
+        return local(origin, /* certificateUser= */ null, activity);
+    }
+
+    private static Client local(
+            Origin origin,
+            @Nullable String certificateUser,
+            @Nullable ConnectionActivity activity) {
         return new Client(
                 origin,
                 /* address= */ null,
@@ -62,7 +81,8 @@ public record Client(
                 new FlowCache(),
                 new AtomicLong(),
                 new AtomicInteger(),
-                new AtomicBoolean());
+                activity == null ? new AtomicBoolean() : activity.hasLoggedIn(),
+                activity);
     }
 
     public static Client of(Call call) {

@@ -11,14 +11,13 @@ import dev.plinth.server.rpc.Call;
 import dev.plinth.server.rpc.ServedMethod;
 import dev.plinth.server.state.result.RefusedException;
 import io.grpc.MethodDescriptor;
-import io.grpc.Status;
 import io.grpc.health.v1.HealthGrpc;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Starts the calls of one method of the main store, or of the proxy, and charges each to the {@link
  * OpenCallMemory} as the {@link Kind} of call that it is. A usual unary call allocates nothing
- * here. A connection's login is looked at only while many calls are open, until it is valid.
+ * here. Calls without a login are told apart only while many calls are open.
  */
 public final class MainStoreCalls implements Call.Handler {
     /** {@link OpenCallMemory#USUAL_BYTES} covers headers up to this size. */
@@ -72,11 +71,20 @@ public final class MainStoreCalls implements Call.Handler {
             MemoryBudget memory,
             @Nullable Callers callers,
             @Nullable ExemptRequests exempt) {
-        return memory.isBounded()
-                ? new ServedMethod(
-                        method.descriptor(),
-                        new MainStoreCalls(method, memory.openCalls(), callers, exempt))
-                : method;
+        if (memory.isBounded()) {
+            return new ServedMethod(
+                    method.descriptor(),
+                    new MainStoreCalls(method, memory.openCalls(), callers, exempt));
+        }
+        // The router of keyspaces closes connections that are not admitted, even without a budget.
+        return new ServedMethod(
+                method.descriptor(),
+                call -> {
+                    if (LoginCheck.isNewConnection(call)) {
+                        var _ = LoginCheck.check(call, callers);
+                    }
+                    return method.handler().start(call);
+                });
     }
 
     private static boolean isSame(MethodDescriptor<?, ?> one, MethodDescriptor<?, ?> other) {
@@ -85,22 +93,11 @@ public final class MainStoreCalls implements Call.Handler {
 
     @Override
     public Call.Listener start(Call call) {
-        if (callers != null
-                && memory.isCrowded()
-                && callers.needsLogin()
-                && !Client.of(call).hasLoggedIn().get()) {
-            try {
-                // Anybody can make up a token that this member has yet to catch up with.
-                if (!callers.tryCheckLogin(call)) {
-                    return charged.start(call, anonymous, /* refusal= */ null);
-                }
-                // Remember it, because checking the signature of a JWT is slow.
-                Client.of(call).hasLoggedIn().set(true);
-            } catch (RefusedException noLogin) {
-                // A client whose token has expired logs in again only if it gets this error.
-                Status refusal =
-                        Callers.token(call.headers()) == null ? null : ErrorMapping.status(noLogin);
-                return charged.start(call, anonymous, refusal);
+        boolean isCrowded = memory.isCrowded();
+        if (isCrowded || LoginCheck.isNewConnection(call)) {
+            LoginCheck.Anonymous noLogin = LoginCheck.check(call, callers);
+            if (noLogin != null && isCrowded) {
+                return charged.start(call, anonymous, noLogin.refusal());
             }
         }
         int headerBytes = call.headers().estimatedBytes();

@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.call;
 
+import dev.plinth.api.etcdserverpb.AuthGrpc;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.v3electionpb.ElectionGrpc;
 import dev.plinth.api.v3lockpb.LockGrpc;
@@ -50,6 +51,8 @@ public final class OpenCallCharge implements Runnable {
     private static final String RENEWAL_METHOD =
             LeaseGrpc.getLeaseKeepAliveMethod().getFullMethodName();
 
+    private static final String LOGIN_METHOD = AuthGrpc.getAuthenticateMethod().getFullMethodName();
+
     private final CallQuota quota;
     private long chargedBytes;
 
@@ -58,7 +61,8 @@ public final class OpenCallCharge implements Runnable {
     }
 
     /**
-     * Wraps a method so that its calls are charged, and are refused if the quota has no room.
+     * Wraps a method so that its calls are charged, and are refused if the quota has no room. While
+     * authentication is on, calls without a login get only a small part of it.
      *
      * @param method its handler must return a {@link RequestReader}, unless it ends the call at
      *     once
@@ -66,10 +70,22 @@ public final class OpenCallCharge implements Runnable {
      *     the method has none
      */
     public static ServedMethod wrap(
-            ServedMethod method, CallQuota quota, @Nullable ExemptRequests exempt) {
+            ServedMethod method,
+            CallQuota quota,
+            Callers callers,
+            @Nullable ExemptRequests exempt) {
+        boolean isLogin = LOGIN_METHOD.equals(method.descriptor().getFullMethodName());
         Method charged = Method.of(method, exempt);
+        Method chargedWithoutLogin = isLogin ? Method.of(method, _ -> true) : charged;
+        CallQuota quotaWithoutLogin = quota.withoutLogin(isLogin);
         return new ServedMethod(
-                method.descriptor(), call -> charged.start(call, quota, /* refusal= */ null));
+                method.descriptor(),
+                call -> {
+                    LoginCheck.Anonymous noLogin = LoginCheck.check(call, callers);
+                    return noLogin == null
+                            ? charged.start(call, quota, /* refusal= */ null)
+                            : chargedWithoutLogin.start(call, quotaWithoutLogin, noLogin.refusal());
+                });
     }
 
     /** A method whose calls are charged. */

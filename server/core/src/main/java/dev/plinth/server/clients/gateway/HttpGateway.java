@@ -260,8 +260,7 @@ public final class HttpGateway implements DispatchedHttp {
         }
         Deadline deadline = nanos == 0 ? null : Deadline.after(nanos, TimeUnit.NANOSECONDS);
         Headers headers = grpcHeaders(request);
-        // As in etcd, a certificate names no user here: clients of the gateway need a token.
-        Client client = Client.local(origin, /* certificateUser= */ null);
+        Client client = Client.ofGateway(origin, response.activity());
         return new GatewayCall(
                 caller -> services.call(method, headers, client, deadline, loop, caller),
                 asMessageMethod(method),

@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.http;
 
+import dev.plinth.server.http2.ConnectionActivity;
 import dev.plinth.server.http2.ConnectionMeter;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -200,6 +201,11 @@ final class Http1Response implements HttpResponder {
     @Override
     public boolean isWritable() {
         return ctx.channel().isWritable();
+    }
+
+    @Override
+    public ConnectionActivity activity() {
+        return ConnectionActivity.of(ctx.channel());
     }
 
     @Override

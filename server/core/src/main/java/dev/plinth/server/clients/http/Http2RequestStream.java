@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.http;
 
 import dev.plinth.server.clients.http.HttpConnection.IgnoredBody;
+import dev.plinth.server.http2.ConnectionActivity;
 import dev.plinth.server.http2.HeaderBlock;
 import dev.plinth.server.http2.RequestHead;
 import dev.plinth.server.http2.ServerStream;
@@ -335,6 +336,11 @@ final class Http2RequestStream implements HttpResponder, StreamListener {
     @Override
     public void keepQueueShort() {
         stream.useSmallLimit();
+    }
+
+    @Override
+    public ConnectionActivity activity() {
+        return ConnectionActivity.of(stream.channel());
     }
 
     @Override

@@ -2,6 +2,7 @@ package dev.plinth.server.clients.http;
 
 import dev.plinth.server.clients.json.JsonMapping;
 import dev.plinth.server.clients.listener.NonGrpcHandlers;
+import dev.plinth.server.http2.ConnectionActivity;
 import dev.plinth.server.threads.EventLoopThrottle;
 import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.buffer.ByteBuf;
@@ -114,6 +115,8 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     /** The estimated memory of the messages in {@link #queued}, without their raw bytes. */
     private long queuedOverheadBytes;
 
+    private final ConnectionActivity activity;
+
     private @Nullable Exchange exchange;
     private @Nullable Http1Response openResponse;
     private boolean bodyEnded;
@@ -157,7 +160,8 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     /**
      * @param onDecoded called for each received message
      */
-    HttpConnection(Dispatcher dispatcher, Consumer<Object> onDecoded) {
+    HttpConnection(Dispatcher dispatcher, ConnectionActivity activity, Consumer<Object> onDecoded) {
+        this.activity = activity;
         this.dispatcher = dispatcher;
         this.onDecoded = onDecoded;
     }
@@ -402,6 +406,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
      * to the dispatcher.
      */
     private void begin(ChannelHandlerContext ctx, HttpRequest request) {
+        activity.countRequest();
         request.setUri(withoutHost(request.uri()));
         uri = request.uri();
         requestStartNanos = ctx.executor().ticker().nanoTime();
@@ -526,6 +531,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         exchange = null;
         openResponse = null;
         uri = "";
+        activity.markIdle();
         if (!current.keepsAlive() || isLastRequest) {
             isClosing = true;
             releaseQueued();

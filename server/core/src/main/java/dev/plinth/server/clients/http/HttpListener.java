@@ -1,5 +1,8 @@
 package dev.plinth.server.clients.http;
 
+import dev.plinth.server.clients.budget.ConnectionPool;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.listener.ConnectionCharges;
 import dev.plinth.server.clients.listener.ConnectionLimit;
 import dev.plinth.server.clients.listener.Destination;
 import dev.plinth.server.clients.listener.NonGrpcHandlers;
@@ -33,7 +36,7 @@ public final class HttpListener implements AutoCloseable {
     }
 
     /**
-     * Starts listening, without a limit for the number of connections.
+     * Starts listening, for a process that has no memory budget.
      *
      * @param tls for encrypted connections; null for plain ones
      * @throws IOException if the address cannot be bound
@@ -44,7 +47,28 @@ public final class HttpListener implements AutoCloseable {
             @Nullable ServerTls tls,
             NonGrpcHandlers http)
             throws IOException {
-        return start(address, transport, tls, http, /* connectionLimit= */ null);
+        return start(address, transport, tls, http, MemoryBudget.ofProcess());
+    }
+
+    /**
+     * Starts listening, and charges the connections as those of a port for metrics.
+     *
+     * @param tls for encrypted connections; null for plain ones
+     * @throws IOException if the address cannot be bound
+     */
+    public static HttpListener start(
+            SocketAddress address,
+            SocketLoops transport,
+            @Nullable ServerTls tls,
+            NonGrpcHandlers http,
+            MemoryBudget memory)
+            throws IOException {
+        return startWithRouter(
+                transport.bind(address),
+                tls,
+                new ConnectionCharges(memory, ConnectionPool.Port.METRICS)
+                        .routerTo(new Destination(/* methods= */ null, http)),
+                /* connectionLimit= */ null);
     }
 
     /**

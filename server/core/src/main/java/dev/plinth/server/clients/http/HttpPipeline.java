@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.http;
 
+import dev.plinth.server.http2.ConnectionActivity;
 import dev.plinth.server.http2.ConnectionHandler;
 import dev.plinth.server.http2.ConnectionMeter;
 import dev.plinth.server.http2.ConnectionSettings;
@@ -34,7 +35,9 @@ final class HttpPipeline {
                                 .setMaxHeaderSize(HEADER_BYTES_MAX)
                                 .setMaxChunkSize(CHUNK_BYTES_MAX)
                                 .setAllowDuplicateContentLengths(true));
-        HttpConnection connection = new HttpConnection(dispatcher, deadline::decoded);
+        HttpConnection connection =
+                new HttpConnection(
+                        dispatcher, ConnectionActivity.of(pipeline.channel()), deadline::decoded);
         // The bytes that these handlers buffer count toward the connection's memory.
         ConnectionMeter.include(
                 pipeline.channel(), () -> decoder.heldBytes() + connection.queuedBytes());

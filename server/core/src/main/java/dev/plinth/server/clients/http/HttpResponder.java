@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.http;
 
+import dev.plinth.server.http2.ConnectionActivity;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import java.net.SocketAddress;
 import java.util.function.LongSupplier;
@@ -14,6 +15,9 @@ public interface HttpResponder {
 
     /** The address of the client; null if it is not known. */
     @Nullable SocketAddress client();
+
+    /** The record of the request's connection. */
+    ConnectionActivity activity();
 
     /** Sends a complete response. An empty {@code contentType} leaves out that header. */
     void respond(HttpResponseStatus status, String contentType, byte[] body);

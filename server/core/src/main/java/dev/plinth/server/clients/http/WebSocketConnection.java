@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.http;
 
 import dev.plinth.server.clients.listener.NonGrpcHandlers;
+import dev.plinth.server.http2.ConnectionActivity;
 import dev.plinth.server.http2.ConnectionMeter;
 import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.buffer.ByteBuf;
@@ -283,6 +284,11 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
             needsRead = false;
             ctx.read();
         }
+    }
+
+    @Override
+    public ConnectionActivity activity() {
+        return ConnectionActivity.of(context().channel());
     }
 
     @Override

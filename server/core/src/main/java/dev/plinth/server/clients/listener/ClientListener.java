@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.listener;
 
+import dev.plinth.server.clients.budget.ConnectionPool;
 import dev.plinth.server.http2.ConnectionHandler;
 import dev.plinth.server.http2.ConnectionSettings;
 import dev.plinth.server.observability.Log;
@@ -22,6 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -67,10 +69,20 @@ public final class ClientListener implements AutoCloseable {
             throws IOException {
         Destination destination = new Destination(methods, nonGrpcHandlers);
         HeaderLimit headerLimit = new HeaderLimit(options.memory());
+        ConnectionCharges charges =
+                new ConnectionCharges(options.memory(), ConnectionPool.Port.CLIENTS);
         Router router =
-                (connection, serve) -> {
-                    headerLimit.applyTo(connection);
-                    serve.accept(destination);
+                new Router() {
+                    @Override
+                    public void accepted(Channel connection, boolean hasTls) {
+                        charges.add(connection, hasTls);
+                    }
+
+                    @Override
+                    public void route(Channel connection, Consumer<Destination> serve) {
+                        headerLimit.applyTo(connection);
+                        serve.accept(destination);
+                    }
                 };
         return start(transport.bind(address), options, router, tls, nonGrpcHandlers != null);
     }

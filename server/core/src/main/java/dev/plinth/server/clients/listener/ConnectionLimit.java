@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.listener;
 
+import dev.plinth.server.observability.ProcessMetrics;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -14,6 +15,9 @@ import java.util.List;
  * <p>A listener on another event loop may accept one more connection before it stops. Thread-safe.
  */
 public final class ConnectionLimit {
+    /** File descriptors that clients leave to the rest of the process, as in etcd. */
+    public static final int RESERVED_FILES = 150;
+
     private final int connectionsMax;
     private final Runnable onFull;
     private final List<Channel> listeners = new ArrayList<>();
@@ -31,6 +35,14 @@ public final class ConnectionLimit {
     public ConnectionLimit(int connectionsMax, Runnable onFull) {
         this.connectionsMax = connectionsMax;
         this.onFull = onFull;
+    }
+
+    /** How many file descriptors this process has for connections. */
+    public static int filesForConnections() {
+        long filesMax = ProcessMetrics.filesMax();
+        return filesMax == 0
+                ? Integer.MAX_VALUE
+                : Math.clamp(filesMax - RESERVED_FILES, 1, Integer.MAX_VALUE);
     }
 
     public int connectionsMax() {

@@ -2,6 +2,7 @@ package dev.plinth.server.clients.listener;
 
 import dev.plinth.server.clients.budget.MemoryBudget;
 import io.netty.channel.Channel;
+import io.netty.handler.ssl.SslHandler;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -16,9 +17,18 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MemberRouter implements Router {
     private final Set<Channel> mainConnections = new HashSet<>();
+    private final ConnectionCharges charges;
     private volatile @Nullable Destination mainStore;
     private volatile @Nullable HeaderLimit headerLimit;
     private volatile @Nullable Router delegate;
+
+    /**
+     * @param charges for the main store's connections. A delegate limits all others itself,
+     *     including those in their handshake
+     */
+    public MemberRouter(ConnectionCharges charges) {
+        this.charges = charges;
+    }
 
     /**
      * Sets the main store's destination. Call this before the ports are opened, or before a
@@ -44,10 +54,12 @@ public final class MemberRouter implements Router {
     }
 
     @Override
-    public void accepted(Channel connection) {
+    public void accepted(Channel connection, boolean hasTls) {
         Router next = delegate;
-        if (next != null) {
-            next.accepted(connection);
+        if (next == null) {
+            charges.add(connection, hasTls);
+        } else {
+            next.accepted(connection, hasTls);
         }
     }
 
@@ -71,6 +83,11 @@ public final class MemberRouter implements Router {
                     if (chosen.equals(mainStore)) {
                         remember(connection);
                         limitHeaders(connection);
+                        charges.add(
+                                connection,
+                                /* hasTls= */ connection.pipeline().get(SslHandler.class) != null);
+                    } else {
+                        ConnectionCharges.remove(connection);
                     }
                     serve.accept(chosen);
                 });

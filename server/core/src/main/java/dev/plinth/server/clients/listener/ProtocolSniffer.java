@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.listener;
 
 import dev.plinth.server.clients.call.Client;
+import dev.plinth.server.http2.ConnectionActivity;
 import dev.plinth.server.http2.ConnectionHandler;
 import dev.plinth.server.http2.ConnectionSettings;
 import dev.plinth.server.http2.RequestHandler;
@@ -99,7 +100,8 @@ final class ProtocolSniffer extends ByteToMessageDecoder {
                 Client.ofConnection(
                         connection.remoteAddress(),
                         identity == null ? null : identity.commonName(),
-                        certificatesNameUsers);
+                        certificatesNameUsers,
+                        ConnectionActivity.of(connection));
         // The identity is null without TLS, where HTTP/2 is only for gRPC.
         RequestHandler nonGrpcRequests =
                 nonGrpcHandlers == null || identity == null

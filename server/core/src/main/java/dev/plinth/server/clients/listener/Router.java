@@ -10,7 +10,7 @@ public interface Router {
      * Called when the listener has accepted a connection, before its TLS handshake. Does nothing by
      * default.
      */
-    default void accepted(Channel connection) {}
+    default void accepted(Channel connection, boolean hasTls) {}
 
     /**
      * Chooses the destination of a connection, after its TLS handshake if it has one. The

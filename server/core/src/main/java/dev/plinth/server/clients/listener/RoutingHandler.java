@@ -43,7 +43,7 @@ public final class RoutingHandler extends ChannelInboundHandlerAdapter {
             Router router,
             Consumer<Destination> addHandlers)
             throws SSLException {
-        router.accepted(connection);
+        router.accepted(connection, /* hasTls= */ tls != null);
         ChannelPipeline pipeline = connection.pipeline();
         Runnable plain =
                 () ->

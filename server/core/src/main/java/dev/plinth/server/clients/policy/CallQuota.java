@@ -30,6 +30,16 @@ public interface CallQuota {
     }
 
     /**
+     * Returns the part of this quota that calls without a login get while authentication is on.
+     *
+     * @param isLogin whether the calls are logins, which have a {@link #reservedCapacity} of their
+     *     own
+     */
+    default CallQuota withoutLogin(boolean isLogin) {
+        return this;
+    }
+
+    /**
      * Returns the memory that is set aside for health checks and compactions that {@link #charge}
      * has refused. By default there is none.
      */

@@ -58,6 +58,7 @@ final class EarlyTurnTest {
                     OpenCallCharge.wrap(
                             new ServedMethod(KVGrpc.getPutMethod(), Busy::new),
                             new LimitedCalls(1 << 20),
+                            around.callers,
                             null);
             MethodTable methods = new MethodTable(List.of(put), _ -> Meter.NONE, 1 << 20);
             LocalCall call =

@@ -15,6 +15,7 @@ import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.budget.Reservation;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.FakeCall;
+import dev.plinth.server.http2.ConnectionActivity;
 import dev.plinth.server.rpc.Headers;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -105,7 +106,10 @@ class WatchPreviousPairsTest {
 
     private static Client connection() {
         return Client.ofConnection(
-                new InetSocketAddress(InetAddress.getLoopbackAddress(), 1), null, false);
+                new InetSocketAddress(InetAddress.getLoopbackAddress(), 1),
+                null,
+                false,
+                new ConnectionActivity());
     }
 
     private static byte[] request(WatchCreateRequest.Builder create) {

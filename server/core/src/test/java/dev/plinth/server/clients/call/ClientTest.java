@@ -3,6 +3,7 @@ package dev.plinth.server.clients.call;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.server.http2.ConnectionActivity;
 import dev.plinth.server.rpc.Headers;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -16,7 +17,8 @@ final class ClientTest {
                 Client.ofConnection(
                         new InetSocketAddress(InetAddress.getLoopbackAddress(), 1),
                         "alice",
-                        namesUsers);
+                        namesUsers,
+                        new ConnectionActivity());
         return Client.certificateUser(
                 new FakeCall(KVGrpc.getRangeMethod(), Headers.of(List.of(headers)), alice));
     }

@@ -131,7 +131,8 @@ final class UnreadResponsesTest {
                                 new FlowCache(),
                                 new AtomicLong(),
                                 new AtomicInteger(),
-                                new AtomicBoolean()));
+                                new AtomicBoolean(),
+                                /* activity= */ null));
         final UnaryCall unary = call.unary();
 
         boolean isPutOff() {

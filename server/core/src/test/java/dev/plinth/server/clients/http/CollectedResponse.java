@@ -2,6 +2,7 @@ package dev.plinth.server.clients.http;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.plinth.server.http2.ConnectionActivity;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import java.io.ByteArrayOutputStream;
 import java.net.SocketAddress;
@@ -14,6 +15,11 @@ public final class CollectedResponse implements HttpResponder {
 
     public String text() {
         return body.toString(UTF_8);
+    }
+
+    @Override
+    public ConnectionActivity activity() {
+        return new ConnectionActivity();
     }
 
     @Override

@@ -178,6 +178,10 @@ final class SmallServer implements AutoCloseable {
         }
     }
 
+    void awaitLine(String text) {
+        process.awaitLine(text);
+    }
+
     /** Waits for the first start, and turns authentication on. */
     void setUp() {
         awaitReady();

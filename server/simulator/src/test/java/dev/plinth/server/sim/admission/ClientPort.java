@@ -117,7 +117,8 @@ final class ClientPort {
                         new FlowCache(),
                         new AtomicLong(),
                         new AtomicInteger(),
-                        new AtomicBoolean());
+                        new AtomicBoolean(),
+                        /* activity= */ null);
         clients.add(client);
         return new Connection(this, client, new AtomicLong());
     }

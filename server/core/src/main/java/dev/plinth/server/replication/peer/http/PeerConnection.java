@@ -1,6 +1,7 @@
 package dev.plinth.server.replication.peer.http;
 
 import dev.plinth.server.handshake.HandshakeErrors;
+import dev.plinth.server.http2.ConnectionActivity;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.handler.codec.http.DefaultFullHttpResponse;
@@ -66,7 +67,16 @@ public final class PeerConnection extends ChannelInboundHandlerAdapter {
             var _ = context.writeAndFlush(continueResponse());
         }
         isResponseOwed = true;
-        body = requests.route(new PeerExchange(context, request, () -> isResponseOwed = false));
+        ConnectionActivity activity = ConnectionActivity.of(context.channel());
+        activity.countRequest();
+        // Members do not log in.
+        activity.admit();
+        Runnable onAnswered =
+                () -> {
+                    isResponseOwed = false;
+                    activity.markIdle();
+                };
+        body = requests.route(new PeerExchange(context, request, onAnswered));
     }
 
     private static FullHttpResponse continueResponse() {

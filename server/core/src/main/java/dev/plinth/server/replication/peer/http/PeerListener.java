@@ -6,6 +6,7 @@ import dev.plinth.server.threads.FairRecvAllocator;
 import dev.plinth.server.tls.ServerTls;
 import dev.plinth.walio.io.SystemClock;
 import io.netty.bootstrap.ServerBootstrap;
+import io.netty.channel.Channel;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.ServerChannel;
@@ -18,6 +19,7 @@ import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -64,7 +66,8 @@ public final class PeerListener implements AutoCloseable {
                 readTimeoutNanos,
                 tls,
                 requests,
-                /* clientSetup= */ () -> null);
+                /* clientSetup= */ () -> null,
+                /* onAccepted= */ _ -> {});
     }
 
     /**
@@ -94,19 +97,22 @@ public final class PeerListener implements AutoCloseable {
      *
      * @param clientSetup returns the setup for a gRPC client that connects to this port without
      *     TLS, or null to refuse such clients
+     * @param onAccepted sees each connection before it gets its handlers
      */
     public static PeerListener start(
             ListeningSocket socket,
             long readTimeoutNanos,
             @Nullable ServerTls tls,
             PeerRequests requests,
-            Supplier<ListeningSocket.@Nullable ConnectionInitializer> clientSetup) {
+            Supplier<ListeningSocket.@Nullable ConnectionInitializer> clientSetup,
+            Consumer<Channel> onAccepted) {
         ChannelGroup connections =
                 new DefaultChannelGroup(socket.channel().eventLoop(), /* stayClosed= */ true);
         // Limits each read, so that one connection cannot hold up the others on its event loop.
         FairRecvAllocator reads =
                 new FairRecvAllocator(READ_BYTES_MIN, READ_BYTES_MAX, new SystemClock());
         socket.startAccepting(connection -> {
+            onAccepted.accept(connection);
             connection.config().setRecvByteBufAllocator(reads);
             if (tls == null) {
                 connection.pipeline().addLast(new ClientSniffer(clientSetup));

@@ -1,0 +1,195 @@
+package dev.plinth.server.process.hostile;
+
+import static dev.plinth.server.process.hostile.SmallServer.patient;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.AuthGrpc;
+import dev.plinth.api.etcdserverpb.AuthenticateRequest;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.WatchCreateRequest;
+import dev.plinth.api.etcdserverpb.WatchGrpc;
+import dev.plinth.api.etcdserverpb.WatchRequest;
+import dev.plinth.api.etcdserverpb.WatchResponse;
+import dev.plinth.server.harness.Http;
+import dev.plinth.server.harness.LoopbackPorts;
+import dev.plinth.server.process.hostile.SmallServer.Kind;
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.netty.NettyChannelBuilder;
+import io.grpc.stub.BlockingClientCall;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.SelectionKey;
+import java.nio.channels.Selector;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/**
+ * Floods a server that has 256 MiB with connections and streams that do nothing. Needs the right to
+ * create control groups.
+ */
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
+class IdleClientsIT {
+    private static final int CONNECTIONS = Integer.getInteger("plinth.connections", 3000);
+
+    /** Half of the room for open calls, at 10 KiB each. */
+    private static final int KEPT_MAX = 1400;
+
+    private static final ByteString KEY = ByteString.copyFromUtf8("watched");
+    private static final byte[] SILENCE = {};
+    private static final byte[] PART_OF_CLIENT_HELLO = {22, 3, 1, 2, 0, 1, 0, 1, -4, 3, 3};
+    private static final byte[] PREFACE =
+            "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0".getBytes(ISO_8859_1);
+    private static final byte[] VERSION =
+            "GET /version HTTP/1.1\r\nHost: localhost\r\n\r\n".getBytes(ISO_8859_1);
+    private static final byte[] ANONYMOUS_READ =
+            "POST /v3/kv/range HTTP/1.1\r\nHost: localhost\r\nContent-Length: 14\r\n\r\n{\"key\":\"YQ==\"}"
+                    .getBytes(ISO_8859_1);
+
+    @TempDir private Path folder;
+
+    @ParameterizedTest
+    @EnumSource
+    void idleConnectionsGiveWayToClientsThatWork(Kind kind) throws Exception {
+        try (SmallServer server = new SmallServer(kind, folder)) {
+            server.setUp();
+            for (byte[] bytes : List.of(SILENCE, PREFACE, ANONYMOUS_READ)) {
+                flood(server, server.port(), bytes);
+            }
+        }
+    }
+
+    @Test
+    void portsForMetricsPeersAndTlsHaveTheSameLimit() throws Exception {
+        int metrics = LoopbackPorts.free();
+        int tls = LoopbackPorts.free();
+        int peers = LoopbackPorts.free();
+        try (SmallServer server =
+                new SmallServer(
+                        Kind.MAIN_STORE,
+                        folder,
+                        "--listen-metrics-urls=http://127.0.0.1:" + metrics,
+                        "--listen-client-http-urls=https://127.0.0.1:" + tls,
+                        "--auto-tls",
+                        "--listen-peer-urls=http://127.0.0.1:" + peers,
+                        "--raft-read-timeout=1h")) {
+            server.setUp();
+            flood(server, metrics, VERSION);
+            assertThat(Http.get("127.0.0.1:" + metrics, "/health")).contains("true");
+            flood(server, peers, SILENCE);
+            flood(server, tls, PART_OF_CLIENT_HELLO);
+            // The time limit for handshakes would have closed them too.
+            server.awaitLine("\"local-addr\":\"/127.0.0.1:" + tls);
+        }
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"MAIN_STORE", "KEYSPACE"})
+    void streamsWithoutALoginLeaveRoomForUsers(Kind kind) throws Exception {
+        try (SmallServer server = new SmallServer(kind, folder)) {
+            server.setUp();
+            ManagedChannel anonymous = connect(server);
+            try {
+                // The second login follows the streams on the same connection.
+                logIn(anonymous);
+                for (int i = 0; i < 2000; i++) {
+                    anonymous
+                            .newCall(WatchGrpc.getWatchMethod(), CallOptions.DEFAULT)
+                            .start(new ClientCall.Listener<>() {}, new Metadata());
+                }
+                logIn(anonymous);
+
+                for (int i = 0; i < 300; i++) {
+                    var _ = watch(server);
+                }
+                server.checkLoginAndHealth();
+                assertThat(server.put()).isTrue();
+            } finally {
+                anonymous.shutdownNow();
+            }
+        }
+    }
+
+    private static ManagedChannel connect(SmallServer server) {
+        return NettyChannelBuilder.forAddress("127.0.0.1", server.port()).usePlaintext().build();
+    }
+
+    private static void logIn(ManagedChannel channel) {
+        var _ =
+                patient(AuthGrpc.newBlockingStub(channel))
+                        .authenticate(
+                                AuthenticateRequest.newBuilder()
+                                        .setName("root")
+                                        .setPassword("root")
+                                        .build());
+    }
+
+    private static BlockingClientCall<WatchRequest, WatchResponse> watch(SmallServer server)
+            throws Exception {
+        var stream = WatchGrpc.newBlockingV2Stub(server.root()).watch();
+        var _ =
+                stream.write(
+                        WatchRequest.newBuilder()
+                                .setCreateRequest(WatchCreateRequest.newBuilder().setKey(KEY))
+                                .build());
+        assertThat(stream.read().getCanceled()).isFalse();
+        return stream;
+    }
+
+    /** Opens connections that send these bytes and no more, and checks the clients that work. */
+    private static void flood(SmallServer server, int port, byte[] bytes) throws Exception {
+        var established = watch(server);
+        List<SocketChannel> all = new ArrayList<>();
+        ManagedChannel newcomer = connect(server);
+        try (Selector selector = Selector.open()) {
+            for (int i = 0; i < CONNECTIONS; i++) {
+                SocketChannel socket =
+                        SocketChannel.open(
+                                new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
+                all.add(socket);
+                socket.write(ByteBuffer.wrap(bytes));
+                socket.configureBlocking(false).register(selector, SelectionKey.OP_READ);
+            }
+            long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
+            while (selector.keys().size() > KEPT_MAX && System.nanoTime() < deadline) {
+                selector.select(IdleClientsIT::forgetIfEnded, /* timeout= */ 100);
+            }
+            System.out.println(selector.keys().size() + " kept; " + server.anonymousMiB() + " MiB");
+            assertThat(selector.keys().size()).isLessThanOrEqualTo(KEPT_MAX);
+
+            logIn(newcomer);
+            var _ = server.keys().put(PutRequest.newBuilder().setKey(KEY).build());
+            assertThat(established.read().getEventsCount()).isOne();
+            server.checkOutputs();
+        } finally {
+            newcomer.shutdownNow();
+            for (SocketChannel socket : all) {
+                socket.close();
+            }
+        }
+    }
+
+    private static void forgetIfEnded(SelectionKey key) {
+        try {
+            if (((SocketChannel) key.channel()).read(ByteBuffer.allocate(4096)) < 0) {
+                key.cancel();
+            }
+        } catch (IOException _) {
+            key.cancel();
+        }
+    }
+}
