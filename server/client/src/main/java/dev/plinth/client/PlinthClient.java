@@ -398,6 +398,7 @@ public final class PlinthClient implements AutoCloseable {
                             retry.toRules(),
                             sendBytesMax,
                             receiveBytesMax,
+                            /* windowBytes= */ 0,
                             /* spreadsCalls= */ true,
                             checksHealth,
                             executor == null ? tasks : executor,

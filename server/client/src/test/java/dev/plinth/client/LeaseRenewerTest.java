@@ -270,6 +270,7 @@ class LeaseRenewerTest {
                         new RetryRules(1, 0, 0, false),
                         1 << 20,
                         1 << 20,
+                        /* windowBytes= */ 0,
                         true,
                         false,
                         tasks,

@@ -6,6 +6,8 @@ import dev.plinth.cli.GoText;
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.server.boot.discovery.NameService;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.listener.ConnectionLimit;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -79,6 +81,9 @@ final class GatewayCommand {
             throw context.failOnStdout("no endpoints found");
         }
         RemoteChoice remotes = new RemoteChoice(servers, RandomGenerator.getDefault());
+        MemoryBudget memory = MemoryBudget.ofProcess();
+        // Each client has a second socket, to its server.
+        memory.connections().limitCount(ConnectionLimit.filesForConnections() / 2);
         try (ServerSocketChannel listener = ServerSocketChannel.open()) {
             listener.socket().setReuseAddress(true);
             bind(listener, address);
@@ -89,6 +94,7 @@ final class GatewayCommand {
                             remotes,
                             retryDelay.isZero() ? RETRY_PAUSE_FOR_ZERO : retryDelay,
                             DIAL_TIMEOUT,
+                            memory,
                             context.log())) {
                 forwarder.serve();
             }

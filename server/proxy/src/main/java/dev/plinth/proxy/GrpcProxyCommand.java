@@ -11,6 +11,7 @@ import dev.plinth.client.TlsConfig;
 import dev.plinth.client.engine.EventLoops;
 import dev.plinth.client.engine.TlsFiles;
 import dev.plinth.proxy.memory.ResponseChargeInterceptor;
+import dev.plinth.proxy.memory.StreamWindows;
 import dev.plinth.server.boot.discovery.SrvEndpointFinder;
 import dev.plinth.server.boot.process.ListenAddresses;
 import dev.plinth.server.clients.api.CallMetrics;
@@ -18,11 +19,11 @@ import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.http.GeneratedPages;
 import dev.plinth.server.clients.http.HttpListener;
 import dev.plinth.server.clients.listener.ClientListener;
+import dev.plinth.server.clients.listener.ConnectionLimit;
 import dev.plinth.server.clients.listener.ListenerOptions;
 import dev.plinth.server.clients.listener.SocketLoops;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.memory.MemoryPlan;
-import dev.plinth.server.memory.StoreQuotas;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.observability.ProcessMetrics;
 import dev.plinth.server.outbound.Endpoint;
@@ -140,16 +141,19 @@ record GrpcProxyCommand(ProxyContext context) {
         ProcessMetrics.register(metrics);
         CallMetrics calls = new CallMetrics(metrics, /* isExtensive= */ false, new SystemClock());
         int sendBytesMax = GrpcProxyFlags.sendBytesMax(flags);
+        MemoryPlan plan = MemoryPlan.ofProcess();
+        StreamWindows windows =
+                new StreamWindows(
+                        new MemoryBudget(plan.proxyWindowsBytes()), plan.proxyStreamWindowBytes());
+        windows.memory().setTimer(parts.timer());
         Channel cluster =
                 ClientInterceptors.intercept(
                         parts.cluster().channelWithToken(),
                         new ClientIdentity.Outgoing(),
-                        new ResponseChargeInterceptor(!flags.text("namespace").isEmpty()),
+                        new ResponseChargeInterceptor(!flags.text("namespace").isEmpty(), windows),
                         new UpstreamCallInterceptor(sendBytesMax));
-        MemoryPlan plan = MemoryPlan.ofProcess();
-        MemoryBudget memory =
-                new MemoryBudget(
-                        plan.budgetBytes(), plan, /* leaseBytes= */ () -> 0, new StoreQuotas());
+        MemoryBudget memory = MemoryBudget.ofProcess();
+        memory.connections().limitCount(ConnectionLimit.filesForConnections());
         memory.setTimer(parts.timer());
         KeyNamespace namespace = new KeyNamespace(ByteString.copyFromUtf8(flags.text("namespace")));
         List<ServerServiceDefinition> services =
@@ -186,7 +190,7 @@ record GrpcProxyCommand(ProxyContext context) {
                                 methods,
                                 parts.tls().forClients(),
                                 pages);
-                HttpListener _ = startMetricsListener(flags, parts, pages)) {
+                HttpListener _ = startMetricsListener(flags, parts, pages, memory)) {
             String listening = "listening for gRPC proxy client requests";
             context.log().info(listening, "address", flags.text("listen-addr"));
             context.log().info("started gRPC proxy", "address", flags.text("listen-addr"));
@@ -220,7 +224,8 @@ record GrpcProxyCommand(ProxyContext context) {
 
     /** Starts the listener for {@code --metrics-addr}. Returns null without that flag. */
     private @Nullable HttpListener startMetricsListener(
-            ParsedFlags flags, Parts parts, GeneratedPages pages) throws IOException {
+            ParsedFlags flags, Parts parts, GeneratedPages pages, MemoryBudget memory)
+            throws IOException {
         String text = flags.text("metrics-addr");
         if (text.isEmpty()) {
             return null;
@@ -240,7 +245,8 @@ record GrpcProxyCommand(ProxyContext context) {
                 ListenAddresses.prepareAddress(url, parts.transport()),
                 parts.transport(),
                 url.isSecure() ? parts.tls().forClients() : null,
-                pages);
+                pages,
+                memory);
     }
 
     /**
@@ -273,7 +279,8 @@ record GrpcProxyCommand(ProxyContext context) {
                         /* user= */ "",
                         /* password= */ "",
                         /* token= */ ""),
-                loops);
+                loops,
+                MemoryPlan.ofProcess().proxyStreamWindowBytes());
     }
 
     private static String ownAddress(ParsedFlags flags, HostPort listen) {

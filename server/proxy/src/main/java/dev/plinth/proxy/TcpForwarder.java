@@ -1,5 +1,9 @@
 package dev.plinth.proxy;
 
+import dev.plinth.server.clients.budget.ConnectionPool;
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.listener.ConnectionCharges;
+import dev.plinth.server.http2.ConnectionActivity;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.outbound.Connector;
 import dev.plinth.server.outbound.RouteResolver;
@@ -10,6 +14,7 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.nio.NioIoHandler;
@@ -21,12 +26,16 @@ import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 
 /**
  * Forwards each connection to one of the servers, until either side closes it. A server that cannot
  * be reached gets no more connections until a later attempt succeeds. Like etcd's gateway, it
  * ignores variables such as {@code HTTP_PROXY}.
+ *
+ * <p>It cannot see calls. For its limit of connections, each read from a client counts as a
+ * request, and a client is admitted when its server has sent something.
  *
  * <p>A client's connection and the one to its server share an event loop.
  */
@@ -36,6 +45,7 @@ final class TcpForwarder implements AutoCloseable {
     private final Duration retryDelay;
     private final Connector connector;
     private final Log log;
+    private final ConnectionCharges charges;
     private final EventLoopGroup loops =
             new MultiThreadIoEventLoopGroup(
                     Runtime.getRuntime().availableProcessors(), NioIoHandler.newFactory());
@@ -52,7 +62,9 @@ final class TcpForwarder implements AutoCloseable {
             RemoteChoice remotes,
             Duration retryDelay,
             Duration dialTimeout,
+            MemoryBudget memory,
             Log log) {
+        this.charges = new ConnectionCharges(memory, ConnectionPool.Port.CLIENTS);
         this.connector =
                 new Connector(
                         RouteResolver.DIRECT,
@@ -75,13 +87,23 @@ final class TcpForwarder implements AutoCloseable {
             while (true) {
                 NioSocketChannel client = new NioSocketChannel(listener.accept());
                 client.config().setAutoRead(false);
-                loops.register(client).addListener(_ -> forward(client));
+                // Accept the next client only when the pool has made room for this one.
+                EventLoop loop = loops.next();
+                loop.submit(() -> register(loop, client)).awaitUninterruptibly();
             }
-        } catch (IOException e) {
+        } catch (IOException | RejectedExecutionException e) {
             if (closed.getCount() > 0) {
                 throw e;
             }
         }
+    }
+
+    private void register(EventLoop loop, NioSocketChannel client) {
+        loop.register(client)
+                .addListener(_ -> {
+                    charges.add(client, /* hasTls= */ false);
+                    forward(client);
+                });
     }
 
     /** Connects the client to the first server that can be reached. */
@@ -93,8 +115,14 @@ final class TcpForwarder implements AutoCloseable {
         }
         Sockets.Initializer installCopiers =
                 server -> {
-                    server.pipeline().addLast(new Copier(client));
-                    client.pipeline().addLast(new Copier(server));
+                    ConnectionActivity activity = ConnectionActivity.of(client);
+                    Runnable onRequest =
+                            () -> {
+                                activity.countRequest();
+                                activity.markIdle();
+                            };
+                    server.pipeline().addLast(new Copier(client, activity::admit));
+                    client.pipeline().addLast(new Copier(server, onRequest));
                     TcpKeepAlive.setTimes(client.getClass(), client.config()::setOption);
                     client.config().setKeepAlive(true).setAutoRead(true);
                 };
@@ -108,6 +136,9 @@ final class TcpForwarder implements AutoCloseable {
                     if (!attempt.isSuccess() && client.isOpen()) {
                         deactivate("deactivated endpoint", remote, attempt.cause());
                         forward(client);
+                    } else if (attempt.isSuccess() && !client.isOpen()) {
+                        // The client was closed before it had its copier.
+                        var _ = ((Channel) attempt.getNow()).close();
                     }
                 });
     }
@@ -130,13 +161,16 @@ final class TcpForwarder implements AutoCloseable {
      */
     private static final class Copier extends ChannelInboundHandlerAdapter {
         private final Channel other;
+        private final Runnable onRead;
 
-        Copier(Channel other) {
+        Copier(Channel other, Runnable onRead) {
+            this.onRead = onRead;
             this.other = other;
         }
 
         @Override
         public void channelRead(ChannelHandlerContext ctx, Object bytes) {
+            onRead.run();
             other.writeAndFlush(bytes)
                     .addListener(written -> {
                         if (!written.isSuccess()) {

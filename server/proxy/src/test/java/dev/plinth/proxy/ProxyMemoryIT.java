@@ -6,9 +6,11 @@ import com.google.common.util.concurrent.ListenableFuture;
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeResponse;
+import dev.plinth.api.etcdserverpb.SnapshotRequest;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
@@ -16,13 +18,18 @@ import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.server.harness.LoopbackPorts;
 import dev.plinth.tools.replay.TestServer;
 import dev.plinth.walio.peers.Launcher;
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
 import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.Status;
 import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.BlockingClientCall;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -53,8 +60,12 @@ class ProxyMemoryIT {
         return TestServer.start(command, folder);
     }
 
-    @Test
-    void listsWaitTheirTurnAndAHugeRevisionCancelsOnlyItsWatcher() throws Exception {
+    private interface Clients {
+        void run(ManagedChannel channel, KVGrpc.KVBlockingStub kv) throws Exception;
+    }
+
+    /** Runs clients of the proxy when the member has 200 values of 500 KB. */
+    private void withProxy(Clients clients) throws Exception {
         String client = address();
         String peer = "http://" + address();
         String front = address();
@@ -67,6 +78,7 @@ class ProxyMemoryIT {
                                 "--advertise-client-urls=http://" + client,
                                 "--listen-peer-urls=" + peer,
                                 "--initial-advertise-peer-urls=" + peer,
+                                "--max-request-bytes=524288",
                                 "--initial-cluster=default=" + peer);
                 TestServer proxy =
                         start(
@@ -85,6 +97,15 @@ class ProxyMemoryIT {
                 ByteString key = FROM.concat(ByteString.copyFromUtf8(String.valueOf(i)));
                 var _ = kv.put(PutRequest.newBuilder().setKey(key).setValue(value).build());
             }
+            clients.run(channel, kv);
+        } finally {
+            channel.shutdownNow();
+        }
+    }
+
+    @Test
+    void listsWaitTheirTurnAndAHugeRevisionCancelsOnlyItsWatcher() throws Exception {
+        withProxy((channel, kv) -> {
             listAtOnce(channel);
 
             BlockingClientCall<WatchRequest, WatchResponse> watches =
@@ -103,9 +124,69 @@ class ProxyMemoryIT {
 
             var _ = kv.put(PutRequest.newBuilder().setKey(OTHER).build());
             assertThat(watches.read().getEvents(0).getKv().getKey()).isEqualTo(OTHER);
-        } finally {
-            channel.shutdownNow();
-        }
+        });
+    }
+
+    @Test
+    void pausedStreamsGiveWayToOneThatIsRead() throws Exception {
+        withProxy((channel, _) -> {
+            ManagedChannel paused =
+                    NettyChannelBuilder.forTarget(channel.authority())
+                            .usePlaintext()
+                            .flowControlWindow(65_535)
+                            .build();
+            try {
+                int streams = 30;
+                CountDownLatch begun = new CountDownLatch(streams);
+                // The proxy's windows have room for fewer than 20 streams.
+                CountDownLatch ended = new CountDownLatch(streams - 20);
+                List<ClientCall<?, ?>> calls = new ArrayList<>();
+                for (int i = 0; i < streams; i++) {
+                    var call =
+                            paused.newCall(
+                                    MaintenanceGrpc.getSnapshotMethod(), CallOptions.DEFAULT);
+                    call.start(
+                            new ClientCall.Listener<>() {
+                                @Override
+                                public void onHeaders(Metadata headers) {
+                                    begun.countDown();
+                                }
+
+                                @Override
+                                public void onClose(Status status, Metadata trailers) {
+                                    if (!status.isOk()) {
+                                        ended.countDown();
+                                    }
+                                }
+                            },
+                            new Metadata());
+                    call.sendMessage(SnapshotRequest.getDefaultInstance());
+                    call.halfClose();
+                    calls.add(call);
+                }
+                assertThat(begun.await(2, TimeUnit.MINUTES)).isTrue();
+
+                var parts =
+                        KVGrpc.newBlockingStub(channel)
+                                .withDeadlineAfter(2, TimeUnit.MINUTES)
+                                .rangeStream(
+                                        RangeRequest.newBuilder()
+                                                .setKey(FROM)
+                                                .setRangeEnd(TO)
+                                                .setLimit(20)
+                                                .build());
+                int keys = 0;
+                while (parts.hasNext()) {
+                    keys += parts.next().getRangeResponse().getKvsCount();
+                }
+                assertThat(keys).isEqualTo(20);
+                // A call learns of its end only after the messages that have arrived.
+                calls.forEach(call -> call.request(4));
+                assertThat(ended.await(1, TimeUnit.MINUTES)).isTrue();
+            } finally {
+                paused.shutdownNow();
+            }
+        });
     }
 
     private static void listAtOnce(ManagedChannel channel) throws Exception {

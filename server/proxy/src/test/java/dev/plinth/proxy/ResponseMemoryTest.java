@@ -10,9 +10,14 @@ import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RangeResponse;
 import dev.plinth.api.etcdserverpb.RangeStreamResponse;
 import dev.plinth.api.mvccpb.KeyValue;
+import dev.plinth.api.v3electionpb.ElectionGrpc;
+import dev.plinth.api.v3electionpb.LeaderRequest;
+import dev.plinth.api.v3electionpb.LeaderResponse;
 import dev.plinth.proxy.memory.ResponseCharge;
 import dev.plinth.proxy.memory.ResponseChargeInterceptor;
+import dev.plinth.proxy.memory.StreamWindows;
 import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.state.result.RefusedException;
 import io.grpc.CallOptions;
@@ -36,6 +41,10 @@ class ResponseMemoryTest {
 
     private final ClusterDouble wires = new ClusterDouble();
     private final MemoryBudget memory = new MemoryBudget(BUDGET);
+
+    /** The pool has room for three windows, and a fourth one can be overcommitted. */
+    private final StreamWindows windows = new StreamWindows(new MemoryBudget(6 << 20), 1200 << 10);
+
     private final List<Client<?, ?>> clients = new ArrayList<>();
 
     /** The token of each request that has reached the member. */
@@ -121,7 +130,7 @@ class ResponseMemoryTest {
         cluster =
                 ClientInterceptors.intercept(
                         wires.cluster(new Member()),
-                        new ResponseChargeInterceptor(/* hasNamespace= */ false));
+                        new ResponseChargeInterceptor(/* hasNamespace= */ false, windows));
     }
 
     @AfterEach
@@ -130,6 +139,7 @@ class ResponseMemoryTest {
         wires.close();
         assertThat(memory.takenFromPoolsBytes()).isZero();
         assertThat(memory.waitingCalls()).isZero();
+        assertThat(windows.memory().chargedBytes(Use.READS)).isZero();
     }
 
     private Client<?, ?> range(int bytes) throws Exception {
@@ -194,6 +204,63 @@ class ResponseMemoryTest {
         first.end();
         assertThat(write.refusals).hasSize(1);
         assertThat(tokens).hasSize(2);
+    }
+
+    /** Opens a stream whose client takes one message, and asks for no more. */
+    private Client<?, ?> paused() throws Exception {
+        Client<?, ?> client =
+                new Client<>(KVGrpc.getRangeStreamMethod(), RangeRequest.getDefaultInstance());
+        streams.getLast().onNext(RangeStreamResponse.getDefaultInstance());
+        wires.settle();
+        return client;
+    }
+
+    @Test
+    void aStreamOfAReadWaitsUntilThereIsMemoryForItsWindow() throws Exception {
+        for (int i = 0; i < 4; i++) {
+            paused();
+        }
+        assertThat(clients).map(client -> client.responses).containsExactly(1, 1, 1, 0);
+        assertThat(windows.memory().takenFromPoolsBytes()).isEqualTo(3L * windows.windowBytes());
+
+        clients.getFirst().end();
+        streams.getLast().onNext(RangeStreamResponse.getDefaultInstance());
+        wires.settle();
+
+        assertThat(streams).hasSize(5);
+        assertThat(clients.getLast().responses).isOne();
+        assertThat(clients.getLast().refusals).isEmpty();
+    }
+
+    @Test
+    void anEndlessStreamHoldsItsWindowOnlyWhileItsClientIsBehind() throws Exception {
+        List<StreamObserver<LeaderResponse>> observers = new ArrayList<>();
+        var elections =
+                new ElectionGrpc.ElectionImplBase() {
+                    @Override
+                    public void observe(
+                            LeaderRequest request, StreamObserver<LeaderResponse> proxy) {
+                        observers.add(proxy);
+                    }
+                };
+        wires.close();
+        cluster =
+                ClientInterceptors.intercept(
+                        wires.cluster(elections),
+                        new ResponseChargeInterceptor(/* hasNamespace= */ false, windows));
+        for (int i = 0; i < 5; i++) {
+            var _ =
+                    new Client<>(
+                            ElectionGrpc.getObserveMethod(), LeaderRequest.getDefaultInstance());
+        }
+        assertThat(windows.memory().chargedBytes(Use.READS)).isZero();
+
+        observers.forEach(proxy -> proxy.onNext(LeaderResponse.getDefaultInstance()));
+        wires.settle();
+        assertThat(clients).map(client -> client.refusals.size()).containsExactly(0, 0, 0, 0, 1);
+
+        clients.forEach(client -> client.call.request(1));
+        assertThat(windows.memory().chargedBytes(Use.READS)).isZero();
     }
 
     @Test

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.boot.discovery.NameService;
+import dev.plinth.server.clients.budget.MemoryBudget;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
@@ -34,12 +35,14 @@ class TcpForwarderTest {
     private final ServerSocket first = listener(0);
     private final ServerSocket second = listener(0);
     private final ServerSocket front = listener(0);
+    private final MemoryBudget memory = MemoryBudget.ofProcess();
     private final TcpForwarder forwarder =
             new TcpForwarder(
                     front.getChannel(),
                     new RemoteChoice(List.of(remote(first, 1), remote(second, 2)), new Random(7)),
                     NEVER,
                     Duration.ofMillis(300),
+                    memory,
                     run.log());
     private final Thread serving = Thread.ofVirtual().unstarted(this::serve);
 
@@ -103,6 +106,26 @@ class TcpForwarderTest {
                 Socket server = first.accept()) {
             client.shutdownOutput();
             assertThat(server.getInputStream().read()).isEqualTo(-1);
+        }
+    }
+
+    @Test
+    void silentClientGivesWayAndItsServerIsDisconnectedToo() throws IOException {
+        memory.connections().limitCount(4);
+        try (Socket working = dial();
+                Socket server = first.accept()) {
+            assertConnected(working, server);
+            try (Socket oldest = dial();
+                    Socket serverOfOldest = first.accept();
+                    Socket _ = dial();
+                    Socket _ = first.accept();
+                    Socket newest = dial();
+                    Socket serverOfNewest = first.accept()) {
+                assertThat(oldest.getInputStream().read()).isEqualTo(-1);
+                assertThat(serverOfOldest.getInputStream().read()).isEqualTo(-1);
+                assertConnected(newest, serverOfNewest);
+                assertConnected(working, server);
+            }
         }
     }
 

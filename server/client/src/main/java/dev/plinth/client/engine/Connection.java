@@ -101,6 +101,9 @@ final class Connection implements AutoCloseable {
         }
         builder.maxInboundMessageSize(settings.receiveBytesMax())
                 .defaultLoadBalancingPolicy(settings.spreadsCalls() ? "round_robin" : "pick_first");
+        if (settings.windowBytes() > 0) {
+            builder.flowControlWindow(settings.windowBytes());
+        }
         TlsFiles tls = settings.tls();
         if (settings.encrypts() && tls != null && tls.serverName() != null) {
             builder.overrideAuthority(tls.serverName());

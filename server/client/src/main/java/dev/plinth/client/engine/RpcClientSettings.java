@@ -25,6 +25,7 @@ import org.jspecify.annotations.Nullable;
  * @param retries which failed calls are retried, and how often
  * @param sendBytesMax size limit for requests
  * @param receiveBytesMax size limit for responses
+ * @param windowBytes the flow-control window of each stream; 0 to let gRPC widen it as needed
  * @param spreadsCalls whether calls are spread round-robin over all servers, instead of using the
  *     first one that responds
  * @param checksHealth whether to avoid servers that report themselves unhealthy
@@ -45,6 +46,7 @@ public record RpcClientSettings(
         RetryRules retries,
         int sendBytesMax,
         int receiveBytesMax,
+        int windowBytes,
         boolean spreadsCalls,
         boolean checksHealth,
         @Nullable Executor callbackExecutor,
@@ -78,6 +80,7 @@ public record RpcClientSettings(
                 retries,
                 sendBytesMax,
                 receiveBytesMax,
+                windowBytes,
                 spreadsCalls,
                 checksHealth,
                 callbackExecutor,

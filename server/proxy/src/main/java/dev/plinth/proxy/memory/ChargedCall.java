@@ -19,6 +19,10 @@ import org.jspecify.annotations.Nullable;
  * A call with one request to a member, whose responses are charged. If the first response of a read
  * does not fit, the call waits for memory and sends the request again; its listener does not notice
  * that. If the client's call ends during the wait, the listener hears nothing more.
+ *
+ * <p>A member fills the flow-control window of a stream that is not read. A stream that is a read
+ * therefore gets the memory for its window like that for its first response, and keeps it. Other
+ * streams may stay silent for days, so they hold that memory only while their client is behind.
  */
 final class ChargedCall<Q, A> extends ClientCall<Q, A> {
     /** The methods that change nothing, and whose responses can be long. */
@@ -42,8 +46,16 @@ final class ChargedCall<Q, A> extends ClientCall<Q, A> {
     private final CallOptions options;
     private final ResponseCharge charge;
     private final int bytesPerItem;
+    private final int windowBytes;
+
+    /** The memory for the flow-control window; null unless the responses are a stream. */
+    private final @Nullable ResponseCharge window;
+
     private final Metadata headers = new Metadata();
+
+    /** The messages that the listener has asked for and not got yet. */
     private final AtomicInteger requestedMessages = new AtomicInteger();
+
     private final Attempt first;
     private volatile Attempt latest;
     private volatile @Nullable Listener<A> listener;
@@ -58,12 +70,19 @@ final class ChargedCall<Q, A> extends ClientCall<Q, A> {
     private volatile boolean hasResponse;
     private volatile boolean isCancelled;
 
+    /** Whether the latest attempt has ended because there was no memory for its window. */
+    private volatile boolean lacksWindow;
+
     ChargedCall(
             Channel cluster,
             MethodDescriptor<Q, A> method,
             CallOptions options,
             ResponseCharge charge,
+            StreamWindows windows,
             int bytesPerItem) {
+        this.windowBytes = windows.windowBytes();
+        this.window =
+                method.getType().serverSendsOneMessage() ? null : charge.alsoIn(windows.memory());
         this.cluster = cluster;
         this.method = method;
         this.options = options;
@@ -82,9 +101,8 @@ final class ChargedCall<Q, A> extends ClientCall<Q, A> {
 
     @Override
     public void request(int messages) {
-        if (!hasResponse) {
-            requestedMessages.addAndGet(messages);
-        } else if (!method.getType().serverSendsOneMessage()) {
+        requestedMessages.addAndGet(messages);
+        if (hasResponse && window != null) {
             // A relay asks for a further response when the client has taken the last one.
             if (read != null) {
                 charge.awaitNextMessage(messageBytes, () -> latest.call.request(messages));
@@ -92,6 +110,7 @@ final class ChargedCall<Q, A> extends ClientCall<Q, A> {
             }
             // The next message may take for ever, so it gets no memory in advance.
             charge.release();
+            window.release();
         }
         latest.call.request(messages);
     }
@@ -127,6 +146,10 @@ final class ChargedCall<Q, A> extends ClientCall<Q, A> {
     }
 
     private boolean admit(long bytes, boolean isComplete) {
+        if (window != null && isRepeatable() && !window.tryAcquire(windowBytes)) {
+            lacksWindow = true;
+            return false;
+        }
         boolean fits = isRepeatable() ? charge.tryAcquire(bytes) : charge.holdOrRefuse(bytes);
         if (fits && isComplete) {
             messageBytes = bytes;
@@ -135,10 +158,18 @@ final class ChargedCall<Q, A> extends ClientCall<Q, A> {
         return fits;
     }
 
+    private void holdWindowWhilePaused(ResponseCharge paused) {
+        // The listener may have asked for more meanwhile, on another thread.
+        if (paused.holdOrRefuse(windowBytes) && requestedMessages.get() > 0) {
+            paused.release();
+        }
+    }
+
     private void sendAgain() {
         if (isCancelled) {
             return;
         }
+        lacksWindow = false;
         Attempt attempt = new Attempt();
         latest = attempt;
         attempt.start();
@@ -172,6 +203,9 @@ final class ChargedCall<Q, A> extends ClientCall<Q, A> {
         public void onMessage(A response) {
             hasResponse = true;
             requireNonNull(listener).onMessage(response);
+            if (requestedMessages.decrementAndGet() == 0 && window != null && read == null) {
+                holdWindowWhilePaused(window);
+            }
         }
 
         @Override
@@ -181,7 +215,9 @@ final class ChargedCall<Q, A> extends ClientCall<Q, A> {
 
         @Override
         public void onClose(Status status, Metadata trailers) {
-            if (meter.refusedBytes() > 0 && isRepeatable() && !isCancelled) {
+            if (lacksWindow && !isCancelled) {
+                requireNonNull(window).await(windowBytes, ChargedCall.this::sendAgain);
+            } else if (meter.refusedBytes() > 0 && isRepeatable() && !isCancelled) {
                 charge.awaitRepetition(meter.refusedBytes(), ChargedCall.this::sendAgain);
             } else {
                 requireNonNull(listener).onClose(status, trailers);

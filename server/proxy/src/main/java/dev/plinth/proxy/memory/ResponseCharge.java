@@ -26,6 +26,7 @@ public final class ResponseCharge implements AutoCloseable {
     private final Call call;
     private final Consumer<RefusedException> refuseCall;
     private @Nullable Reservation reservation;
+    private @Nullable ResponseCharge companion;
 
     /** Whether the response has waited for its turn, and so may grow ahead of those that wait. */
     private boolean hasWaited;
@@ -36,6 +37,16 @@ public final class ResponseCharge implements AutoCloseable {
         this.memory = memory;
         this.call = call;
         this.refuseCall = refuseCall;
+    }
+
+    /** Returns a charge for the same call in another budget. It is closed with this one. */
+    synchronized ResponseCharge alsoIn(MemoryBudget other) {
+        ResponseCharge second = new ResponseCharge(other, call, refuseCall);
+        if (isOver) {
+            second.close();
+        }
+        companion = second;
+        return second;
     }
 
     Call call() {
@@ -134,7 +145,12 @@ public final class ResponseCharge implements AutoCloseable {
         }
     }
 
-    private synchronized void await(long bytes, Runnable granted) {
+    /**
+     * Waits for this much memory.
+     *
+     * @param granted runs on the call's loop, unless the call is refused or over before
+     */
+    synchronized void await(long bytes, Runnable granted) {
         if (!isOver) {
             hasWaited = true;
             // The callbacks may come from a thread that holds the lock of another charge.
@@ -166,5 +182,8 @@ public final class ResponseCharge implements AutoCloseable {
     public synchronized void close() {
         isOver = true;
         release();
+        if (companion != null) {
+            companion.close();
+        }
     }
 }

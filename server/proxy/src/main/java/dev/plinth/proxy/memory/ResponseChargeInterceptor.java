@@ -13,7 +13,8 @@ import io.grpc.MethodDescriptor;
  *
  * @param hasNamespace whether each key-value pair is copied without its prefix
  */
-public record ResponseChargeInterceptor(boolean hasNamespace) implements ClientInterceptor {
+public record ResponseChargeInterceptor(boolean hasNamespace, StreamWindows windows)
+        implements ClientInterceptor {
     @Override
     public <Q, A> ClientCall<Q, A> interceptCall(
             MethodDescriptor<Q, A> method, CallOptions options, Channel next) {
@@ -22,6 +23,6 @@ public record ResponseChargeInterceptor(boolean hasNamespace) implements ClientI
             return next.newCall(method, options);
         }
         int bytesPerItem = (hasNamespace ? 2 : 1) * RequestItems.DECODED_BYTES;
-        return new ChargedCall<>(next, method, options, charge, bytesPerItem);
+        return new ChargedCall<>(next, method, options, charge, windows, bytesPerItem);
     }
 }

@@ -5,6 +5,7 @@ import static dev.plinth.proxy.memory.ArrivalMeter.UNCHARGED_BYTES_MAX;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.budget.Reservation;
+import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -15,8 +16,8 @@ import org.jspecify.annotations.Nullable;
  * starts with a <i>grant</i>, which it keeps for the events that did not fit. Any thread.
  */
 public final class WatchCharge implements ArrivalMeter.Charge, AutoCloseable {
-    /** gRPC receives up to a stream's flow-control window unasked, and widens it to this size. */
-    private static final long WINDOW_BYTES_MAX = 8 << 20;
+    /** gRPC receives up to a stream's flow-control window unasked. */
+    private static final long WINDOW_BYTES_MAX = MemoryPlan.PROXY_WINDOW_BYTES_MAX;
 
     private final MemoryBudget memory;
     private final boolean mayOvercommit;

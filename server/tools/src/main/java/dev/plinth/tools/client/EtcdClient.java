@@ -78,7 +78,12 @@ public final class EtcdClient implements AutoCloseable {
         // tool.
         EventLoops ownLoops = EventLoops.selector();
         try {
-            return connect(settings, ownLoops, ownLoops::close, /* mayGainServers= */ false);
+            return connect(
+                    settings,
+                    ownLoops,
+                    ownLoops::close,
+                    /* mayGainServers= */ false,
+                    /* windowBytes= */ 0);
         } catch (CallFailure e) {
             ownLoops.close();
             throw e;
@@ -91,22 +96,31 @@ public final class EtcdClient implements AutoCloseable {
      */
     public static EtcdClient connect(ClientSettings settings, EventLoops shared)
             throws CallFailure {
-        return connect(settings, shared, () -> {}, /* mayGainServers= */ false);
+        return connect(
+                settings, shared, () -> {}, /* mayGainServers= */ false, /* windowBytes= */ 0);
     }
 
     /**
      * Creates a client on shared event loops that spreads its calls over all servers, including
      * those that it gets later through {@link #updateServers}.
+     *
+     * @param windowBytes the flow-control window of each stream
      */
-    public static EtcdClient connectLoadBalanced(ClientSettings settings, EventLoops shared)
-            throws CallFailure {
-        return connect(settings, shared, () -> {}, /* mayGainServers= */ true);
+    public static EtcdClient connectLoadBalanced(
+            ClientSettings settings, EventLoops shared, int windowBytes) throws CallFailure {
+        return connect(settings, shared, () -> {}, /* mayGainServers= */ true, windowBytes);
     }
 
     private static EtcdClient connect(
-            ClientSettings settings, EventLoops loops, Runnable closeLoops, boolean mayGainServers)
+            ClientSettings settings,
+            EventLoops loops,
+            Runnable closeLoops,
+            boolean mayGainServers,
+            int windowBytes)
             throws CallFailure {
-        return logIn(new EtcdClient(settings, open(settings, loops, mayGainServers), closeLoops));
+        return logIn(
+                new EtcdClient(
+                        settings, open(settings, loops, mayGainServers, windowBytes), closeLoops));
     }
 
     /**
@@ -117,7 +131,8 @@ public final class EtcdClient implements AutoCloseable {
     public static EtcdClient connectForFewCalls(ClientSettings settings) throws CallFailure {
         RpcClientSettings rpcSettings;
         try {
-            rpcSettings = rpcClientSettings(settings, /* mayGainServers= */ false);
+            rpcSettings =
+                    rpcClientSettings(settings, /* mayGainServers= */ false, /* windowBytes= */ 0);
         } catch (IllegalArgumentException e) {
             throw CallFailure.local(TlsFlags.errorText(e));
         }
@@ -142,11 +157,12 @@ public final class EtcdClient implements AutoCloseable {
         }
     }
 
-    private static RpcClient open(ClientSettings settings, EventLoops loops, boolean mayGainServers)
+    private static RpcClient open(
+            ClientSettings settings, EventLoops loops, boolean mayGainServers, int windowBytes)
             throws CallFailure {
         try {
             return RpcClient.open(
-                    rpcClientSettings(settings, mayGainServers),
+                    rpcClientSettings(settings, mayGainServers, windowBytes),
                     (status, _) -> CallFailure.of(status),
                     RandomGenerator.getDefault(),
                     loops);
@@ -156,7 +172,7 @@ public final class EtcdClient implements AutoCloseable {
     }
 
     private static RpcClientSettings rpcClientSettings(
-            ClientSettings settings, boolean mayGainServers) throws CallFailure {
+            ClientSettings settings, boolean mayGainServers, int windowBytes) throws CallFailure {
         List<Endpoint> endpoints =
                 settings.endpoints().stream()
                         .map(text -> Endpoint.of(text, settings.tls() != null))
@@ -181,6 +197,7 @@ public final class EtcdClient implements AutoCloseable {
                 RETRIES,
                 /* sendBytesMax= */ Integer.MAX_VALUE, // requireAllowedSize limits the requests
                 settings.maxReceiveBytes() == 0 ? Integer.MAX_VALUE : settings.maxReceiveBytes(),
+                windowBytes,
                 /* spreadsCalls= */ mayGainServers || endpoints.size() > 1,
                 /* checksHealth= */ false,
                 // Without an executor for callbacks, they run on the connection's thread.
