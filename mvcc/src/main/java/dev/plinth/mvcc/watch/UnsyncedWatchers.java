@@ -2,6 +2,7 @@ package dev.plinth.mvcc.watch;
 
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -11,7 +12,6 @@ import java.util.Objects;
 import java.util.SequencedMap;
 import java.util.SequencedSet;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Queues the watchers of a {@link WatchHub} that have fallen behind, in the order in which they get
@@ -39,8 +39,12 @@ final class UnsyncedWatchers {
     private final Map<WatchStream, SequencedSet<Watcher>> parked = new HashMap<>();
     private int parkedCount;
 
-    /** The streams that have got room, and may have parked watchers. */
-    private final Set<WatchStream> resumedStreams = ConcurrentHashMap.newKeySet();
+    /**
+     * The streams that have got room, and may have parked watchers. They keep their order, so that
+     * a simulated run can be repeated.
+     */
+    private final Set<WatchStream> resumedStreams =
+            Collections.synchronizedSet(new LinkedHashSet<>());
 
     /** How many watchers searches have looked at. Tests measure the work with it. */
     long examinedWatchers;
