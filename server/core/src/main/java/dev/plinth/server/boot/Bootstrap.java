@@ -36,6 +36,7 @@ import dev.plinth.server.state.storage.EngineOptions;
 import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.state.storage.OpenedLog;
 import dev.plinth.server.threads.ThreadScheduling;
+import dev.plinth.server.tls.PeerSecurity;
 import dev.plinth.walio.WritePath;
 import dev.plinth.walio.io.Clock;
 import dev.plinth.walio.io.Disk;
@@ -145,9 +146,11 @@ public final class Bootstrap {
             if (damage == null) {
                 lifecycleLog.logSettings(/* isRestart= */ dir.hasWal());
             }
-            PeerPort peerPort =
-                    new PeerPort(
-                            config, sockets, ports, checked.peerSecurity(), metrics, clock, log);
+            PeerSecurity security =
+                    dir.hasWal()
+                            ? checked.peerSecurity()
+                            : checked.peerSecurity().forNewMember(config);
+            PeerPort peerPort = new PeerPort(config, sockets, ports, security, metrics, clock, log);
             // In a take-over, this waits until the old process has closed its files.
             ClosedFiles predecessorFiles = context.inherited().filesClosedWait().await();
             LeftoverForceFlag forceFlag = new LeftoverForceFlag(config, disk, dir, log);

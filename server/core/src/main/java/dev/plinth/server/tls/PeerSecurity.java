@@ -6,6 +6,9 @@ import dev.plinth.server.config.TlsSettings;
 import dev.plinth.server.handshake.ReloadingTlsContext;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
+import dev.plinth.server.x509.CertificateNames;
+import dev.plinth.server.x509.Identity;
+import dev.plinth.server.x509.RefusedCertificate;
 import java.time.InstantSource;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -64,13 +67,57 @@ public record PeerSecurity(@Nullable ServerTls listening, @Nullable ClientTls di
                                     random,
                                     log)
                             : given;
-            return new PeerSecurity(
+            ServerTls listening =
                     listensWithTls
                             ? ServerTls.open(settings, "peer", NO_PROTOCOLS, lookups, clock, log)
-                            : null,
-                    dialsWithTls ? ClientTls.open(settings, clock, log) : null);
+                            : null;
+            if (listening != null) {
+                warnOfMissingDomain(config, listening, log);
+            }
+            return new PeerSecurity(
+                    listening, dialsWithTls ? ClientTls.open(settings, clock, log) : null);
         } catch (TlsException e) {
             throw new StartException(String.valueOf(e.getMessage()), e);
+        }
+    }
+
+    /** Returns the TLS for a member without a log, which may get its peers' hosts from DNS. */
+    public PeerSecurity forNewMember(ServerConfig config) {
+        String domain = requiredDomain(config);
+        return domain == null || dialing == null
+                ? this
+                : new PeerSecurity(listening, dialing.withServerName(domain));
+    }
+
+    /**
+     * The domain for which a new member's peers need a certificate; null if their hosts count. An
+     * SRV record can name any host, and the system's CAs certify that host for whoever owns it. As
+     * in etcd, a CA file is taken to certify only members.
+     */
+    private static @Nullable String requiredDomain(ServerConfig config) {
+        String domain = config.discovery().srvDomain();
+        TlsSettings settings = config.peers().tls();
+        return domain.isEmpty() || settings.caFile() != null || settings.isAutoTls()
+                ? null
+                : domain;
+    }
+
+    /** The members that have data keep working, so the mistake would show only much later. */
+    private static void warnOfMissingDomain(ServerConfig config, ServerTls listening, Log log) {
+        String domain = requiredDomain(config);
+        Identity own = listening.tlsContext().identity();
+        if (domain == null || own == null) {
+            return;
+        }
+        try {
+            CertificateNames.requireHost(own.certificate(), domain);
+        } catch (RefusedCertificate e) {
+            log.warn(
+                    "new members will refuse this member's peer certificate, because it lacks the domain of --discovery-srv; add that to its subjectAltName, or set --peer-trusted-ca-file",
+                    "cert-file",
+                    own.file().toString(),
+                    "error",
+                    String.valueOf(e.getMessage()));
         }
     }
 

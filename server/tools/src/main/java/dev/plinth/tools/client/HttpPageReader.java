@@ -69,7 +69,9 @@ public final class HttpPageReader {
                     isSecure
                             ? (tls == null ? TlsFiles.NONE : tls).httpContext().jdkContext()
                             : null;
-            Exchange exchange = new Exchange(server, path, context, timeoutMillis);
+            String serverName =
+                    tls == null || tls.serverName() == null ? server.host() : tls.serverName();
+            Exchange exchange = new Exchange(server, path, context, serverName, timeoutMillis);
             // Always pass isSecure, so that HTTPS_PROXY applies even without TLS, as it does for
             // the gRPC calls.
             new Connector(
@@ -99,12 +101,19 @@ public final class HttpPageReader {
         private final Endpoint server;
         private final String path;
         private final @Nullable SslContext tls;
+        private final String serverName;
         private final int timeoutMillis;
 
-        Exchange(Endpoint server, String path, @Nullable SslContext tls, int timeoutMillis) {
+        Exchange(
+                Endpoint server,
+                String path,
+                @Nullable SslContext tls,
+                String serverName,
+                int timeoutMillis) {
             this.server = server;
             this.path = path;
             this.tls = tls;
+            this.serverName = serverName;
             this.timeoutMillis = timeoutMillis;
         }
 
@@ -112,8 +121,7 @@ public final class HttpPageReader {
             ChannelPipeline handlers = connection.pipeline();
             handlers.addLast(new ReadTimeoutHandler(timeoutMillis, TimeUnit.MILLISECONDS));
             if (tls != null) {
-                String host = server.host();
-                handlers.addLast(tls.newHandler(connection.alloc(), host, server.port()));
+                handlers.addLast(tls.newHandler(connection.alloc(), serverName, server.port()));
             }
             handlers.addLast(new HttpClientCodec(), new HttpObjectAggregator(PAGE_BYTES_MAX), this);
         }

@@ -150,10 +150,29 @@ final class GlobalFlags {
                 /* probesIdle= */ false,
                 maxSendBytes,
                 maxReceiveBytes,
-                tls(flags, /* prefix= */ ""),
+                tlsForEndpoints(flags),
                 credentials.user(),
                 credentials.password(),
                 flags.text("auth-jwt-token"));
+    }
+
+    /**
+     * An SRV record can name any host, and the system's CAs certify that host for whoever owns it.
+     * So without a CA file, secure discovery requires a certificate for the records' domain.
+     */
+    private static @Nullable TlsFiles tlsForEndpoints(ParsedFlags flags) throws ToolFailure {
+        TlsFiles given = tls(flags, /* prefix= */ "");
+        String domain = flags.text("discovery-srv");
+        TlsFiles files = given == null ? TlsFiles.NONE : given;
+        if (domain.isEmpty() || flags.isOn("insecure-discovery") || files.authorities() != null) {
+            return given;
+        }
+        return new TlsFiles(
+                /* authorities= */ null,
+                files.certificate(),
+                files.key(),
+                domain,
+                files.skipsVerification());
     }
 
     /**
