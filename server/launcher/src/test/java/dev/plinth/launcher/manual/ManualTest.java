@@ -17,7 +17,9 @@ import org.junit.jupiter.api.Test;
 
 /** Checks that the manual and the programs agree where one names the other. */
 class ManualTest {
-    private static final String WRITTEN = "README\\.md|docs/(?!reference/).*\\.md";
+    private static final String GENERATED =
+            "docs/reference/(api|commands|flags|limits|metrics)\\.md";
+    private static final String WRITTEN = "README\\.md|(?!" + GENERATED + ")docs/.*\\.md";
 
     /** A page, perhaps with a heading in quotes before it, as messages and comments name it. */
     private static final Pattern POINTER =
@@ -27,7 +29,11 @@ class ManualTest {
     private static final String RELEASED =
             """
             "Damaged files" in docs/operations.md, "Lost volumes" in docs/helm.md, docs/hardware.md,
-            docs/scale.md, docs/monitoring.md, docs/contributing.md
+            docs/scale.md, docs/monitoring.md, docs/contributing.md,
+            "Older members" in docs/operate/keyspaces.md, "Upgrades" in docs/operate/helm.md,
+            "Lost volumes" in docs/operate/helm.md, "With the Helm chart" in docs/operate/disaster.md,
+            "Damaged files" in docs/operate/troubleshooting.md,
+            "Members with different keys" in docs/operate/troubleshooting.md
             """;
 
     /** Options that the reference leaves out: those of other programs, and the help. */
@@ -83,7 +89,7 @@ class ManualTest {
     @Test
     void flagsAndMetricsInTheTextAreInTheReference() throws IOException {
         String name = "((?:-?-[a-z]+[0-9]*)+|(?:plinth|etcd)_[a-z_]+)";
-        Set<String> known = found(name, text("docs/reference/.*")).collect(Collectors.toSet());
+        Set<String> known = found(name, text(GENERATED)).collect(Collectors.toSet());
         assertThat(
                         found("`" + name + "[`= {]", text(WRITTEN))
                                 .filter(each -> each.startsWith("--") || each.contains("_"))
