@@ -73,8 +73,7 @@ final class ComparisonPicture {
         String start = "After a start";
         return List.of(
                 page.pair("Round trips of a put at a follower", "", "Round trips", "put at a foll"),
-                page.pair("p99 at 300 updates/s", "ms", users, "p99,"),
-                page.pair("CPU time for each of those updates", "ms", users, "CPU time"),
+                page.pair("CPU time per update at 300 updates/s", "ms", users, "CPU time"),
                 page.pair("Put p99 during a defragmentation", "ms", beside, "during a defrag"),
                 page.pair("Memory with a million small keys", "MB", "Memory", "a million small"),
                 page.pair("Memory of a new member", "MB", "Memory", "a new member"),
