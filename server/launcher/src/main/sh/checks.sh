@@ -2,6 +2,22 @@
 # The part of the launcher that deals with surroundings in which a Go program runs, but a JVM would not. If there is no
 # way around, it ends with one line that names the cause and the remedy. In ordinary surroundings, it starts no program.
 
+# Plinth makes system calls by number, and knows the numbers only for these processors.
+check_processor() {
+  if [ -r /proc/sys/kernel/arch ]; then
+    read -r processor </proc/sys/kernel/arch
+  else
+    # Starting uname takes time, and these dynamic linkers give the same answer.
+    ! has_glibc || return 0
+    capture uname -m
+    processor=$captured
+  fi
+  case $processor in
+    x86_64 | aarch64) ;;
+    *) fail "Plinth runs only on x86-64 and arm64, but this processor is $processor; use another machine" ;;
+  esac
+}
+
 check_limits() {
   if [ -n "$is_member" ]; then
     set -- 1024 256 150 "$member_tasks"

@@ -262,3 +262,9 @@ small_flags() {
   defaults -XX:+UseSerialGC -XX:-UsePerfData -XX:+UseCompactObjectHeaders --sun-misc-unsafe-memory-access=allow
   tool_heap_flags
 }
+
+disk_flags() {
+  defaults -XX:+UseSerialGC -XX:-UsePerfData
+  echo --enable-native-access=ALL-UNNAMED
+  tool_heap_flags
+}

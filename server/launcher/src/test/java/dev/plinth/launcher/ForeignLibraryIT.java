@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.walio.peers.Launcher;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -51,8 +52,10 @@ class ForeignLibraryIT {
         Files.copy(Launcher.ofProject(), launcher);
         Path sources = Launcher.ofProject().resolveSibling("server/launcher/src/main/sh");
         Path scripts = Files.createDirectory(root.resolve("plinth/lib/launcher"));
-        for (String name : List.of("checks.sh", "flags.sh", "limits.sh", "options.sh")) {
-            Files.copy(sources.resolve(name), scripts.resolve(name));
+        try (DirectoryStream<Path> all = Files.newDirectoryStream(sources)) {
+            for (Path source : all) {
+                Files.copy(source, scripts.resolve(source.getFileName()));
+            }
         }
         Path java = javaHome("plinth/runtime");
         Files.copy(Path.of(System.getProperty("java.home"), "bin", "java"), java);

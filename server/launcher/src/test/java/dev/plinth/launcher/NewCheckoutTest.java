@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.walio.peers.Launcher;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -12,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -24,6 +26,7 @@ class NewCheckoutTest {
     private static final String WAITS = "another plinth command is building";
 
     private static final String PROGRESS = "plinth: [2/14] walio";
+    private static final String SCRIPTS = "server/launcher/src/main/sh";
     private static final String SOURCE = "raft/src/main/Log.java";
     private static final String CACHED = "uses the cache";
 
@@ -67,18 +70,12 @@ class NewCheckoutTest {
     @BeforeEach
     void makeCheckout() throws IOException, InterruptedException {
         Files.copy(Launcher.ofProject(), checkout.resolve("plinth"));
-        Path scripts = Path.of("server/launcher/src/main/sh");
-        Files.createDirectories(checkout.resolve(scripts));
-        for (String name :
-                List.of(
-                        "build.sh",
-                        "checks.sh",
-                        "flags.sh",
-                        "limits.sh",
-                        "options.sh",
-                        "training.sh")) {
-            Path script = scripts.resolve(name);
-            Files.copy(Launcher.ofProject().resolveSibling(script), checkout.resolve(script));
+        Path scripts = Files.createDirectories(checkout.resolve(SCRIPTS));
+        try (DirectoryStream<Path> all =
+                Files.newDirectoryStream(Launcher.ofProject().resolveSibling(SCRIPTS))) {
+            for (Path source : all) {
+                Files.copy(source, scripts.resolve(source.getFileName()));
+            }
         }
         Files.createDirectories(checkout.resolve(SOURCE).getParent());
         Files.createFile(checkout.resolve(SOURCE));
@@ -199,20 +196,13 @@ class NewCheckoutTest {
 
     /** A change within the same tick of the file system's clock would not be newer. */
     private void backdateBuild() throws IOException {
-        for (String file :
-                List.of(
-                        SOURCE,
-                        "raft/src/main",
-                        "server/launcher/src/main",
-                        "server/launcher/src/main/sh",
-                        "server/launcher/src/main/sh/build.sh",
-                        "server/launcher/src/main/sh/checks.sh",
-                        "server/launcher/src/main/sh/flags.sh",
-                        "server/launcher/src/main/sh/limits.sh",
-                        "server/launcher/src/main/sh/options.sh",
-                        "server/launcher/src/main/sh/training.sh",
-                        "target/dist/built")) {
-            Files.setLastModifiedTime(checkout.resolve(file), FileTime.fromMillis(0));
+        for (String top :
+                List.of("raft/src/main", "server/launcher/src/main", "target/dist/built")) {
+            try (Stream<Path> files = Files.walk(checkout.resolve(top))) {
+                for (Path file : files.toList()) {
+                    Files.setLastModifiedTime(file, FileTime.fromMillis(0));
+                }
+            }
         }
     }
 
