@@ -235,6 +235,15 @@ class LauncherIT {
         }
     }
 
+    /** The JVM would wait 300 ms for the poller of virtual threads when the command ends. */
+    private void assertStartsNoPoller(String command) throws IOException, InterruptedException {
+        assertThat(
+                        typed("\"$1\" " + command, Map.of("PLINTH_TOOL_OPTS", "-Xlog:class+init"))
+                                .output())
+                .contains("Initializing 'dev/plinth/tools/ctl/CtlTool'")
+                .doesNotContain("Initializing 'sun/nio/ch/Poller'");
+    }
+
     private static String bar(String title) {
         return "\r\u001B\\[K[█░]{30} +\\d+%.* left  " + title + " ";
     }
@@ -261,6 +270,7 @@ class LauncherIT {
             String endpoint = "--endpoints=" + client;
             assertThat(done("ctl", endpoint, "put", "greeting", "hello")).isEqualTo("OK\n");
             assertThat(done("ctl", endpoint, "get", "greeting")).isEqualTo("greeting\nhello\n");
+            assertStartsNoPoller("ctl " + endpoint + " endpoint health");
             assertThat(typed("\"$1\" ctl " + endpoint + " put closed <&-", Map.of()))
                     .isEqualTo(
                             new Ended(

@@ -97,7 +97,10 @@ record EndpointCommands(CtlContext context) {
         BlockingQueue<EndpointHealth> responses = new LinkedBlockingQueue<>();
         for (String endpoint : endpoints) {
             ClientSettings endpointSettings = settings.withEndpoints(List.of(endpoint));
-            Thread.ofVirtual()
+            // A virtual thread that reads a socket starts the JDK's poller, which never leaves its
+            // system call. The JVM would wait 300 ms for that thread at the end of the command.
+            Thread.ofPlatform()
+                    .daemon()
                     .start(() ->
                             responses.add(
                                     awaitHealthy(
