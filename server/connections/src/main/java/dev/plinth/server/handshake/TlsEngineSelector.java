@@ -7,19 +7,16 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.ByteToMessageDecoder;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslHandler;
-import io.netty.util.concurrent.ScheduledFuture;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLException;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Chooses the TLS engine for an accepted connection whose client must show a certificate, and then
  * replaces itself with the TLS handler. BoringSSL may refuse a good certificate, and only the next
  * connection then gets the JDK's engine. gRPC clients and members connect again by themselves, but
  * curl and browsers do not, so they get the JDK's engine at once. The ALPN protocols in the
- * ClientHello tell these clients apart.
+ * ClientHello tell these clients apart. The caller must limit the time of the handshake.
  */
 public final class TlsEngineSelector extends ByteToMessageDecoder {
     // A TLS record's header has its type in the first byte, and its length in the last two.
@@ -33,8 +30,6 @@ public final class TlsEngineSelector extends ByteToMessageDecoder {
     private final ReloadingTlsContext tlsContexts;
     private final boolean isForPeers;
     private final String host;
-    private final long handshakeTimeoutMillis;
-    private @Nullable ScheduledFuture<?> timeout;
 
     /**
      * Creates the handler for one accepted connection.
@@ -42,36 +37,11 @@ public final class TlsEngineSelector extends ByteToMessageDecoder {
      * @param tlsContexts provides the listener's TLS contexts
      * @param isForPeers whether the listener is for other members instead of clients
      * @param host the client's host, under which {@link EngineFallbacks} remembers its failures
-     * @param handshakeTimeoutMillis time limit for the whole handshake
      */
-    public TlsEngineSelector(
-            ReloadingTlsContext tlsContexts,
-            boolean isForPeers,
-            String host,
-            long handshakeTimeoutMillis) {
+    public TlsEngineSelector(ReloadingTlsContext tlsContexts, boolean isForPeers, String host) {
         this.host = host;
-        this.handshakeTimeoutMillis = handshakeTimeoutMillis;
         this.tlsContexts = tlsContexts;
         this.isForPeers = isForPeers;
-    }
-
-    @Override
-    public void handlerAdded(ChannelHandlerContext ctx) {
-        timeout =
-                ctx.executor()
-                        .schedule(
-                                () -> {
-                                    var _ = ctx.close();
-                                },
-                                handshakeTimeoutMillis,
-                                TimeUnit.MILLISECONDS);
-    }
-
-    @Override
-    protected void handlerRemoved0(ChannelHandlerContext ctx) {
-        if (timeout != null) {
-            timeout.cancel(false);
-        }
     }
 
     @Override
@@ -93,8 +63,7 @@ public final class TlsEngineSelector extends ByteToMessageDecoder {
         SslContext context =
                 clientReconnects ? tlsContexts.context(host) : tlsContexts.jdkContext();
         SslHandler handler = context.newHandler(ctx.alloc());
-        long millisLeft = timeout == null ? 0 : timeout.getDelay(TimeUnit.MILLISECONDS);
-        handler.setHandshakeTimeoutMillis(Math.max(1, millisLeft));
+        handler.setHandshakeTimeoutMillis(0);
         ctx.pipeline().replace(this, /* newName= */ null, handler);
     }
 

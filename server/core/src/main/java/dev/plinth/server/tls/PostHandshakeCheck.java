@@ -35,8 +35,8 @@ import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks a client after its TLS handshake. This handler comes right after the TLS handler. Even if
- * the client has resumed a session, the handler checks that the certificate is not revoked and, if
+ * Checks a client after its TLS handshake. This handler comes after the TLS handler. Even if the
+ * client has resumed a session, the handler checks that the certificate is not revoked and, if
  * required, matches the client's address. Later handlers see nothing before that, not even the
  * event of the handshake. The handler logs the reason for a rejection, and removes itself from the
  * pipeline once it has accepted the client.

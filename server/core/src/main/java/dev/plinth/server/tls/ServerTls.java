@@ -152,14 +152,13 @@ public final class ServerTls {
         // BoringSSL refuses some good client certificates, so TlsEngineSelector chooses between it
         // and the JDK's engine for each connection.
         if (settings.demandsCertificate()) {
-            pipeline.addLast(
-                    new TlsEngineSelector(
-                            tlsContext, settings.isForPeers(), host, HANDSHAKE_TIMEOUT_MILLIS));
+            pipeline.addLast(new TlsEngineSelector(tlsContext, settings.isForPeers(), host));
         } else {
             SslHandler handler = tlsContext.context(host).newHandler(connection.alloc());
-            handler.setHandshakeTimeoutMillis(HANDSHAKE_TIMEOUT_MILLIS);
+            handler.setHandshakeTimeoutMillis(0);
             pipeline.addLast(handler);
         }
+        pipeline.addLast(new HandshakeDeadline(HANDSHAKE_TIMEOUT_MILLIS));
         pipeline.addLast(new PostHandshakeCheck(rules));
     }
 }

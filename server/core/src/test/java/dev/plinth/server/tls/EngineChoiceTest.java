@@ -32,6 +32,9 @@ class EngineChoiceTest {
     private Identity edwards;
     private ServerTls listener;
 
+    /** How long the server's event loop is busy before it reads each message of a handshake. */
+    private long serverDelayMillis;
+
     @BeforeEach
     void start() throws Exception {
         authority = new TestAuthority(dir, "one");
@@ -74,6 +77,8 @@ class EngineChoiceTest {
                                 .jdkContext()
                                 .newHandler(server.alloc()));
         for (int round = 0; round < 2; round++) {
+            server.advanceTimeBy(serverDelayMillis, TimeUnit.MILLISECONDS);
+            var _ = server.runScheduledPendingTasks();
             for (ByteBuf sent = client.readOutbound(); sent != null; sent = client.readOutbound()) {
                 // In two pieces, since the choice has to wait for the whole record.
                 server.pipeline().fireChannelRead(sent.readRetainedSlice(6)).fireChannelRead(sent);
@@ -87,6 +92,8 @@ class EngineChoiceTest {
         String result = "refused";
         if (RemoteIdentity.of(server) != null) {
             result = TlsEngine.of(server.pipeline().get(SslHandler.class).engine()).name();
+            waitIdly(server, 2 * ServerTls.HANDSHAKE_TIMEOUT_MILLIS);
+            assertThat(server.isOpen()).isTrue();
         }
         for (EmbeddedChannel side : List.of(client, server)) {
             // EmbeddedChannel.close would throw the exception of a refused handshake.
@@ -125,9 +132,25 @@ class EngineChoiceTest {
     @Test
     void silentClientIsClosed() throws Exception {
         EmbeddedChannel server = new EmbeddedChannel();
+        server.freezeTime();
         listener.addTlsHandlers(server);
-        server.advanceTimeBy(ServerTls.HANDSHAKE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
-        server.runPendingTasks();
+        waitIdly(server, ServerTls.HANDSHAKE_TIMEOUT_MILLIS - HandshakeDeadline.STEP_MILLIS);
+        assertThat(server.isOpen()).isTrue();
+        waitIdly(server, HandshakeDeadline.STEP_MILLIS);
         assertThat(server.isOpen()).isFalse();
+    }
+
+    @Test
+    void clientIsNotChargedForTheMembersOwnDelays() throws Exception {
+        serverDelayMillis = 3L * ServerTls.HANDSHAKE_TIMEOUT_MILLIS;
+        assertThat(connect(ordinary, "http/1.1")).isEqualTo("JDK");
+        assertThat(connect(ordinary, "h2")).isEqualTo("BORINGSSL");
+    }
+
+    private static void waitIdly(EmbeddedChannel server, int millis) {
+        for (int i = 0; i < millis; i += HandshakeDeadline.STEP_MILLIS) {
+            server.advanceTimeBy(HandshakeDeadline.STEP_MILLIS, TimeUnit.MILLISECONDS);
+            server.runPendingTasks();
+        }
     }
 }
