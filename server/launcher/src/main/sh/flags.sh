@@ -215,9 +215,11 @@ warm_up_flags() {
   defaults "-Dplinth.warmUp.millicores=$millicores"
 }
 
-# The server's JVM flags:
-#   TrimNativeHeap    The JIT compiler's threads need native memory for short moments. This flag returns it to the
-#                     system afterwards. MALLOC_ARENA_MAX, which the launcher sets, limits it.
+# Prints the flags for the quick compiler (C1) and the optimizing one (C2).
+#   TieredStopAtLevel Under a CPU limit, the compilers use up the time of a period, and calls wait for the next one. A
+#                     priority does not prevent that. Below half a core, each such wait is longer than 50 ms, and the
+#                     optimizing compiler would cause them for hours. So only the quick one runs, and it begins early.
+#   AOTReplayTraining The quick compiler needs no profiles. With them, it would compile more of the start's own code.
 #   FreqInlineSize    The optimizing compiler copies only short methods into their callers. By default, it compiles
 #                     most of a put's path again for each method on it, which takes twice as long and 20 MB more.
 #   C1MaxInlineSize   On one core or less, the same for the quick compiler, whose work is the largest part of a start.
@@ -230,6 +232,24 @@ warm_up_flags() {
 #                     priority. On one core or less, it takes its time from the requests anyway, so it waits much longer.
 #   ProfileDelayFactor
 #                     A method for which the AOT cache has no usable profile gets one after 10,000 calls, not 50,000.
+compiler_flags() {
+  later=$((millicores <= 1000))
+  echo -XX:+UnlockDiagnosticVMOptions
+  if [ "$millicores" -lt 500 ] && ! user_sets -XX:TieredStopAtLevel; then
+    defaults -XX:TieredStopAtLevel=1 -XX:-AOTReplayTraining -XX:Tier0InvokeNotifyFreqLog=7
+  else
+    defaults -XX:Tier0InvokeNotifyFreqLog=$((8 + later))
+  fi
+  defaults -XX:Tier0BackedgeNotifyFreqLog=16 \
+    -XX:Tier2InvokeNotifyFreqLog=$((later ? 16 : 11)) -XX:Tier2BackedgeNotifyFreqLog=$((later ? 18 : 17)) \
+    -XX:Tier2ProfileDelayFactor=$((later ? 250 : 50)) -XX:-ProfileInterpreter \
+    -XX:FreqInlineSize=50 -XX:C1MaxInlineSize=$((later ? 10 : 35)) -XX:C1InlineStackLimit=$((later ? 5 : 20))
+}
+
+# The server's JVM flags:
+#   cpu.millicores    A member with less than one core adapts to its limit (class CpuLimit).
+#   TrimNativeHeap    The JIT compiler's threads need native memory for short moments. This flag returns it to the
+#                     system afterwards. MALLOC_ARENA_MAX, which the launcher sets, limits it.
 #   CompactHeaders    Object headers of 8 instead of 12 bytes.
 #   -Xlog:async       A thread of its own writes the JVM's log. Otherwise a full pipe would block the thread that logs,
 #                     and during a collection all of them.
@@ -238,16 +258,12 @@ server_flags() {
   find_resources
   thread_flags
   [ -z "$has_unseen_limit" ] || defaults "-Dplinth.memory.mib=$memory_mib"
+  [ "$millicores" -ge 1000 ] || defaults "-Dplinth.cpu.millicores=$millicores"
   heap_limit_flags
   collector_flags
   warm_up_flags
-  later=$((millicores <= 1000))
-  defaults -XX:Tier0InvokeNotifyFreqLog=$((8 + later)) -XX:Tier0BackedgeNotifyFreqLog=16 \
-    -XX:Tier2InvokeNotifyFreqLog=$((later ? 16 : 11)) -XX:Tier2BackedgeNotifyFreqLog=$((later ? 18 : 17)) \
-    -XX:+UnlockDiagnosticVMOptions -XX:Tier2ProfileDelayFactor=$((later ? 250 : 50)) \
-    -XX:FreqInlineSize=50 -XX:C1MaxInlineSize=$((later ? 10 : 35)) -XX:C1InlineStackLimit=$((later ? 5 : 20)) \
-    -XX:-ProfileInterpreter \
-    -XX:+UseCompactObjectHeaders -XX:+ExitOnOutOfMemoryError \
+  compiler_flags
+  defaults -XX:+UseCompactObjectHeaders -XX:+ExitOnOutOfMemoryError \
     -XX:TrimNativeHeapInterval=5000 -XX:-UsePerfData --sun-misc-unsafe-memory-access=allow
   user_sets -Xlog:async || echo -Xlog:async
 }

@@ -28,6 +28,8 @@ any_processor="-XX:+UnlockDiagnosticVMOptions -XX:-AOTAdapterCaching"
 # A server optimizes a method early only if the training has done so. By default, the JVM stops to collect profiles and
 # raises its thresholds while methods wait for the optimizing compiler, which they do throughout such a short run.
 thorough="-XX:Tier3DelayOn=100000 -XX:Tier3DelayOff=99999 -XX:Tier4LoadFeedback=0 -XX:Tier4InvocationThreshold=4000"
+# Under a small CPU limit, the flags turn that compiler off. But the cache may later serve a member that has more.
+thorough="$thorough -XX:TieredStopAtLevel=4"
 
 # Removes the variables that are meant for the user's member. With ETCD_CONFIG_FILE or ETCD_WAL_DIR, a member of a
 # training run would open that member's files. With NOTIFY_SOCKET, it would tell systemd that the service is ready.

@@ -148,6 +148,25 @@ class JvmFlagsTest {
     }
 
     @Test
+    void belowHalfACoreOnlyTheQuickCompilerRuns() throws IOException {
+        String quickOnly = "-XX:TieredStopAtLevel=1";
+        write("sys/fs/cgroup/cpu.max", "49900 100000");
+        assertThat(flags("PLINTH_JAVA_OPTS", "")).contains(quickOnly);
+        assertThat(flags("PLINTH_SERVER_OPTS", "-XX:TieredStopAtLevel=4"))
+                .doesNotContain(quickOnly);
+        write("sys/fs/cgroup/cpu.max", "50000 100000");
+        assertThat(flags("PLINTH_JAVA_OPTS", "")).doesNotContain(quickOnly);
+    }
+
+    @Test
+    void aMemberLearnsALimitBelowOneCore() throws IOException {
+        write("sys/fs/cgroup/cpu.max", "15000 100000");
+        assertThat(flags("PLINTH_JAVA_OPTS", "-Xmx64m")).contains("-Dplinth.cpu.millicores=150");
+        write("sys/fs/cgroup/cpu.max", "100000 100000");
+        assertThat(flags("PLINTH_JAVA_OPTS", "")).noneMatch(flag -> flag.contains("plinth.cpu"));
+    }
+
+    @Test
     void aLowLimitOnFilesLeavesOutTheWarmUp() throws IOException {
         assertThat(words("files=1024; server_flags", Map.of()))
                 .contains("-XX:+ExitOnOutOfMemoryError")

@@ -31,6 +31,7 @@ import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.LogSink;
 import dev.plinth.server.observability.SinkLoggerFinder;
+import dev.plinth.server.threads.CpuLimit;
 import dev.plinth.server.threads.ThreadScheduling;
 import dev.plinth.server.tls.HandshakeCounts;
 import dev.plinth.server.tls.ListenerSecurity;
@@ -135,6 +136,7 @@ final class ServerProcess {
             return EXIT_FAILED;
         }
         FlagWarnings.logAll(config, log);
+        CpuLimit.ofProcess().warnIfTooLow(log);
         logRunning(arguments);
         if (isCheck) {
             return check(config, extensions);

@@ -57,6 +57,7 @@ import dev.plinth.server.state.storage.StorageVersionMonitor;
 import dev.plinth.server.state.storage.WalEntryLog;
 import dev.plinth.server.state.storage.WalFiles;
 import dev.plinth.server.threads.CallThreads;
+import dev.plinth.server.threads.CpuLimit;
 import dev.plinth.walio.LogCursor;
 import dev.plinth.walio.io.Clock;
 import java.lang.management.ManagementFactory;
@@ -339,6 +340,10 @@ public record MemberCore(
         new MemoryMetrics(context.metrics())
                 .register(memory, storeMemory, consensus::droppedForwardedWrites);
         memory.setTimer(threads.timer());
+        SlowCalls slowCalls =
+                new SlowCalls(
+                        clock, requests.warningUnaryNanos(), context.metrics(), context.log());
+        slowCalls.adaptTo(CpuLimit.ofProcess());
         return new ServiceContext(
                 new MemberState(
                         consensus.member(),
@@ -359,11 +364,7 @@ public record MemberCore(
                         clock,
                         context.metrics(),
                         recorder,
-                        new SlowCalls(
-                                clock,
-                                requests.warningUnaryNanos(),
-                                context.metrics(),
-                                context.log()),
+                        slowCalls,
                         new CallObservers(call -> Callers.userOf(auth, call), context.log()),
                         context.log()),
                 passwords,

@@ -11,6 +11,7 @@ import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.apply.RequestText;
+import dev.plinth.server.threads.CpuLimit;
 import dev.plinth.server.timeline.SlowCallRecorder;
 import dev.plinth.text.GoDuration;
 import dev.plinth.walio.io.Clock;
@@ -62,6 +63,9 @@ public final class SlowCalls {
      */
     static final int STORE_CALLS_PER_SECOND_MAX = 5;
 
+    /** The limit of logged calls per second in a process that has less than one core. */
+    static final int LOW_CPU_CALLS_PER_SECOND_MAX = 1;
+
     private static final long SECOND_NANOS = 1_000_000_000L;
     private static final long TRACE_THRESHOLD_NANOS = 100_000_000L;
 
@@ -96,7 +100,7 @@ public final class SlowCalls {
         /** Puts a store under this limit. */
         public void add(SlowCalls store) {
             LineLimit own = new LineLimit(STORE_CALLS_PER_SECOND_MAX, BURST_LINES_MAX);
-            store.isWithinShare = now -> own.tryAcquire(now) && calls.tryAcquire(now);
+            store.isWithinShare = store.isWithinShare.and(own::tryAcquire).and(calls::tryAcquire);
         }
     }
 
@@ -138,6 +142,19 @@ public final class SlowCalls {
                         ? LINES_PER_SECOND_MAX
                         : BURST_LINES_MAX;
         this.warningLimit = new LineLimit(LINES_PER_SECOND_MAX, burst);
+    }
+
+    /**
+     * Logs fewer calls if the process has less than one core. There, a call is slow once the CPU
+     * time of a period is used up. In a new JVM, describing a call costs more than serving it, so
+     * the lines would use up the following periods too, and the member would never catch up.
+     */
+    public void adaptTo(CpuLimit cpu) {
+        // As above, a low threshold asks for all lines.
+        if (cpu.isBelowOneCore() && warningThresholdNanos >= TRACE_THRESHOLD_NANOS) {
+            LineLimit calls = new LineLimit(LOW_CPU_CALLS_PER_SECOND_MAX, /* burst= */ 1);
+            isWithinShare = isWithinShare.and(calls::tryAcquire);
+        }
     }
 
     /**

@@ -13,6 +13,7 @@ import dev.plinth.server.clients.activity.LazilyDecodedRequest;
 import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.testing.CapturedLog;
 import dev.plinth.server.testing.TestClock;
+import dev.plinth.server.threads.CpuLimit;
 import io.grpc.Status;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
@@ -146,6 +147,27 @@ class SlowCallsTest {
         FakeCall txn = new FakeCall(KVGrpc.getTxnMethod());
         storeUnder(limit).record(txn, null, null, Status.OK, 0, now - 150 * MILLI, 0, 0);
         assertThat(log.text()).contains("] transaction");
+    }
+
+    @Test
+    void lessThanOneCoreLogsOnlyAFewCalls() {
+        assertThat(tracesInOneSecond(new CpuLimit(1000), 300 * MILLI)).isEqualTo(50);
+        assertThat(tracesInOneSecond(new CpuLimit(999), 300 * MILLI))
+                .isEqualTo(SlowCalls.LOW_CPU_CALLS_PER_SECOND_MAX);
+        assertThat(tracesInOneSecond(new CpuLimit(999), 10 * MILLI)).isEqualTo(50);
+    }
+
+    private long tracesInOneSecond(CpuLimit cpu, long thresholdNanos) {
+        CapturedLog own = new CapturedLog();
+        SlowCalls store =
+                new SlowCalls(
+                        TestClock.ofNanos(() -> now), thresholdNanos, new Metrics(), own.log());
+        store.adaptTo(cpu);
+        FakeCall put = new FakeCall(KVGrpc.getPutMethod());
+        for (now = 1000 * MILLI; now < 2000 * MILLI; now += 20 * MILLI) {
+            store.record(put, null, null, Status.OK, 0, now - 150 * MILLI, 0, 0);
+        }
+        return own.text().lines().filter(line -> line.contains("] put")).count();
     }
 
     private SlowCalls storeUnder(SlowCalls.SharedLimit limit) {
