@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.api;
 
+import dev.plinth.server.state.apply.SimpleWrite;
 import com.google.protobuf.ByteString;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
@@ -13,7 +14,6 @@ import dev.plinth.mvcc.quota.NamespaceQuotas;
 import dev.plinth.server.clients.budget.StoreMemory;
 import dev.plinth.server.clients.call.CallGuard;
 import dev.plinth.server.clients.context.ServiceContext;
-import dev.plinth.server.clients.encoding.FastPathWrite;
 import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.state.apply.BackendQuota;
@@ -68,15 +68,15 @@ final class AdmissionChecks {
 
     /**
      * Refuses a write for which there is no room. It checks the database's quota, the store's
-     * policy, and the memory for the key index and the leases. A write on the <em>fast path</em> is
-     * not decoded, so this reads its summary from {@link FastPathWrite}.
+     * policy, and the memory for the key index and the leases.
      */
     void checkSpace(KvCall call) throws RefusedException {
-        if (call.isFastPath()) {
-            space.check(FastPathWrite.chargeBytes(call.summary()));
-            if (FastPathWrite.hasPut(call.summary())) {
+        SimpleWrite simple = call.simpleWrite();
+        if (simple != null) {
+            space.check(simple.chargeBytes());
+            if (simple.isPut()) {
                 policy.checkPut();
-                storeMemory.checkPut(FastPathWrite.hasLease(call.summary()));
+                storeMemory.checkPut(simple.lease() != 0);
             }
         } else if (call.message() instanceof PutRequest put) {
             space.check(BackendQuota.chargeOf(put));
@@ -134,8 +134,8 @@ final class AdmissionChecks {
 
     /** Refuses an invalid request. Also sets {@code call.hasManyOperations} for a transaction. */
     void validate(KvCall call) throws RefusedException {
-        if (call.isFastPath()) {
-            // FastPathWrite has accepted it, so it is valid.
+        if (call.isSimple()) {
+            // SimpleWrite has accepted it, so it is valid.
             return;
         }
         switch (call.message()) {
@@ -164,7 +164,7 @@ final class AdmissionChecks {
 
     /** Refuses a transaction that writes the same key twice. */
     void checkOverlap(KvCall call) throws RefusedException {
-        if (!call.isFastPath() && call.message() instanceof TxnRequest txn) {
+        if (!call.isSimple() && call.message() instanceof TxnRequest txn) {
             validator.checkOverlap(txn);
         }
     }

@@ -52,7 +52,7 @@ final class AdmissionWaits {
 
     /**
      * Limits how many writes run at a time without an estimate of their response's size. Only
-     * writes on the <em>fast path</em> skip the estimate: they are not decoded, and the estimate
+     * simple writes skip the estimate: they are not decoded, and the estimate
      * would require that.
      */
     private final Semaphore unestimatedWriteSlots;
@@ -231,7 +231,7 @@ final class AdmissionWaits {
     }
 
     boolean moveToPoolIfLong(KvCall call) {
-        return call.isFastPath() || call.isOnReadPool || isShort(call) || moveToPool(call);
+        return call.isSimple() || call.isOnReadPool || isShort(call) || moveToPool(call);
     }
 
     /**
@@ -285,7 +285,7 @@ final class AdmissionWaits {
         if (call.isRead() || !call.copiesPairs() || !memory.isBounded()) {
             return true;
         }
-        if (call.isFastPath() && unestimatedWriteSlots.tryAcquire()) {
+        if (call.isSimple() && unestimatedWriteSlots.tryAcquire()) {
             call.permit().whenClosed(releaseUnestimatedSlot);
             return true;
         }

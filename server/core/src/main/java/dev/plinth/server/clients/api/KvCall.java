@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.api;
 
+import dev.plinth.server.state.apply.SimpleWrite;
 import com.google.protobuf.Message;
 import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
@@ -12,7 +13,6 @@ import dev.plinth.server.clients.activity.LazilyDecodedRequest;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.ExemptRequests;
 import dev.plinth.server.clients.call.UnaryCall;
-import dev.plinth.server.clients.encoding.FastPathWrite;
 import dev.plinth.server.clients.encoding.PlainEncoding;
 import dev.plinth.server.clients.encoding.QuotaNormalizer;
 import dev.plinth.server.clients.encoding.RequestDecoder;
@@ -38,9 +38,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A range, put, deletion or transaction on its way through {@link Admission}. A write arrives in
- * the array that becomes its log entry, and this object is also its proposal. A usual, simple write
- * is on the <em>fast path</em>: {@link FastPathWrite} recognizes it in its encoded form, and it is
- * not decoded unless a step or an observer needs that.
+ * the array that becomes its log entry, and this object is also its proposal. A {@link SimpleWrite}
+ * is not decoded unless a step or an observer needs that.
  *
  * <p>One thread at a time works on it.
  */
@@ -78,11 +77,8 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
     private int offset;
     private int length;
 
-    /**
-     * The summary from {@link FastPathWrite}, or {@code NEEDS_DECODING} if the request is not on
-     * the fast path.
-     */
-    private long summary = FastPathWrite.NEEDS_DECODING;
+    /** Null unless the request is a simple write. */
+    private @Nullable SimpleWrite simpleWrite;
 
     private @Nullable Message message;
     private boolean isRead;
@@ -177,20 +173,25 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
         array = reader().takeArray();
         offset = reader().offset();
         length = reader().length();
-        if (kind == Kind.PUT) {
-            summary = FastPathWrite.summarizePut(array, offset, offset + length);
-        } else if (kind == Kind.TXN) {
-            // On the fast path, each branch has at most one operation. Leave room for these two, so
-            // that the total stays within SHORT_TXN_OPERATIONS.
-            int comparesMax =
-                    Math.min(admission.txnOperationsMax(), Admission.SHORT_TXN_OPERATIONS - 2);
-            summary = FastPathWrite.summarizeTxn(array, offset, offset + length, comparesMax);
-        }
-        if (kind == Kind.TXN && !isFastPath()) {
+        simpleWrite = readSimpleWrite();
+        if (kind == Kind.TXN && !isSimple()) {
             chargeItemsAndProceed();
         } else {
             decodeAndProceed();
         }
+    }
+
+    private @Nullable SimpleWrite readSimpleWrite() {
+        // With --max-txn-ops=0, the validator refuses even a simple transaction.
+        if (kind != Kind.PUT && (kind != Kind.TXN || admission.txnOperationsMax() < 1)) {
+            return null;
+        }
+        SimpleWrite write = new SimpleWrite();
+        boolean isSimple =
+                kind == Kind.PUT
+                        ? write.readPut(array, offset, offset + length)
+                        : write.readTxn(array, offset, offset + length);
+        return isSimple ? write : null;
     }
 
     /**
@@ -220,7 +221,7 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
     }
 
     private void decodeAndProceed() throws RefusedException {
-        if (!isFastPath()) {
+        if (!isSimple()) {
             decode();
         }
         if (isShed && !isRead && !preparesCompaction()) {
@@ -343,7 +344,7 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
      */
     long writeCost() {
         long cost = Costs.ofWrite(length);
-        if (isFastPath()) {
+        if (isSimple()) {
             return cost;
         }
         return cost
@@ -418,29 +419,29 @@ final class KvCall extends UnaryCall implements Proposal, LazilyDecodedRequest, 
         return isRead;
     }
 
-    boolean isFastPath() {
-        return summary != FastPathWrite.NEEDS_DECODING;
+    boolean isSimple() {
+        return simpleWrite != null;
     }
 
-    /** The summary of a fast-path write, which the methods of {@link FastPathWrite} read. */
-    long summary() {
-        return summary;
+    /** Null unless the request is a simple write. */
+    @Nullable SimpleWrite simpleWrite() {
+        return simpleWrite;
     }
 
     /**
      * Whether the response may be more than a few numbers. This is false in only two cases: for a
-     * put without {@code prev_kv}, and for a fast-path transaction without a get.
+     * put without {@code prev_kv}, and for a simple transaction without a get.
      */
     boolean returnsPairs() {
-        return isFastPath()
-                ? FastPathWrite.hasGet(summary)
+        return simpleWrite != null
+                ? simpleWrite.getsKeyOtherwise()
                 : !(message() instanceof PutRequest put) || put.getPrevKv();
     }
 
     /** Whether applying this write may copy stored key-value pairs. */
     boolean copiesPairs() {
         return returnsPairs()
-                || (!isFastPath() && message() instanceof PutRequest put && put.getIgnoreValue());
+                || (!isSimple() && message() instanceof PutRequest put && put.getIgnoreValue());
     }
 
     @Override

@@ -44,7 +44,7 @@ final class OldMemberCheck {
     /** Whether a write has to pass {@link #check}. */
     boolean appliesTo(KvCall call) {
         boolean mayRejectRange =
-                call.isFastPath()
+                call.isSimple()
                         ? call.returnsPairs() && auth.isEnabled()
                         : call.message() instanceof TxnRequest txn && mayRejectRange(txn);
         return mayRejectRange && mayHaveOldMembers();

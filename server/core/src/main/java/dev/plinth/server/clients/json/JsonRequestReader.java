@@ -61,9 +61,7 @@ final class JsonRequestReader {
         return in.peek() == 'n' && isLenient.getAsBoolean() && in.tryConsumeNull();
     }
 
-    /**
-     * Writes the fields in the order of the schema, in which the fast path of writes needs them.
-     */
+    /** Writes the fields in the order of the schema, so that usual writes count as simple. */
     private void readMessage(Descriptor type) throws JsonSyntaxException {
         if (!in.tryConsume('{')) {
             throw new JsonSyntaxException("proto: expected an object for " + type.getFullName());

@@ -26,7 +26,6 @@ import dev.plinth.mvcc.lease.LeaseCheckpoint;
 import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.server.error.EtcdError;
-import dev.plinth.server.key.PlainWrite;
 import dev.plinth.server.state.auth.AuthApplier;
 import dev.plinth.server.state.auth.AuthNames;
 import dev.plinth.server.state.auth.AuthStore;
@@ -53,8 +52,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The checks run in this order: corrupt alarm, space alarm, permissions, quotas of key prefixes.
  *
- * <p>{@link PlainWrite} parses the most common writes (single puts) without copying them out of the
- * entry. The store may keep referring to their values, so an entry's array must never change.
+ * <p>The put of a {@link SimpleWrite} is not copied out of its entry. The store may keep referring
+ * to its value, so an entry's array must never change.
  */
 public final class Applier {
     /**
@@ -90,7 +89,7 @@ public final class Applier {
     private final LongSupplier consistentIndex;
     private final ApplyRecorder recorder;
     private final EntryReader entry = new EntryReader();
-    private final PlainWrite plainWrite = new PlainWrite();
+    private final SimpleWrite simpleWrite = new SimpleWrite();
     private ExtensionChange extensionApplier = _ -> {};
 
     /**
@@ -201,8 +200,8 @@ public final class Applier {
         long startNanos = recorder.now();
         ApplyResult result;
         try {
-            ApplyResult fastPathResult = entry.tryReadInto(plainWrite) ? tryWritePlain() : null;
-            result = fastPathResult != null ? fastPathResult : execute();
+            ApplyResult simpleResult = entry.tryReadInto(simpleWrite) ? trySimplePut() : null;
+            result = simpleResult != null ? simpleResult : execute();
         } catch (RefusedException refused) {
             result = new ApplyResult.Refused(refused);
         } catch (MvccException refused) {
@@ -366,27 +365,27 @@ public final class Applier {
     }
 
     /**
-     * Executes the write in {@link #plainWrite}: a put, or a guarded put, which is a transaction
-     * that makes one put if its key has a certain revision. This is the fast path of {@link #put}
-     * and {@link #txn}. It changes nothing and returns null if the write needs those methods:
-     * because of prefix quotas, a missing lease or a failed compare.
+     * Executes the put in {@link #simpleWrite}, with the same result as {@link #put} or {@link
+     * #txn}. It changes nothing and returns null if the write needs those methods: because it is a
+     * deletion, or because of prefix quotas, a missing lease or a failed compare.
      */
-    private @Nullable ApplyResult tryWritePlain() throws RefusedException {
-        long lease = plainWrite.lease();
-        if (!store.quotas().isEmpty() || (lease != 0 && !lessor.exists(lease))) {
+    private @Nullable ApplyResult trySimplePut() throws RefusedException {
+        long lease = simpleWrite.lease();
+        if (!simpleWrite.isPut()
+                || !store.quotas().isEmpty()
+                || (lease != 0 && !lessor.exists(lease))) {
             return null;
         }
         checkNotCorrupt();
         checkSpaceAlarm();
         boolean isGuarded = entry.requestField() == InternalRaftRequest.TXN_FIELD_NUMBER;
-        byte[] key = plainWrite.key(entry.array());
+        byte[] key = simpleWrite.key(entry.array());
         rights.checkPut(key, lease, isGuarded, caller());
-        boolean fitsQuota =
-                quota.admits(BackendQuota.chargeOf(key.length, plainWrite.valueLength()));
+        boolean fitsQuota = quota.admits(simpleWrite.chargeBytes());
         try (WriteView view = store.write()) {
             if (isGuarded
-                    && plainWrite.revision()
-                            != (plainWrite.comparesMod()
+                    && simpleWrite.expectedRevision()
+                            != (simpleWrite.comparesMod()
                                     ? view.modRevision(key)
                                     : view.createRevision(key))) {
                 return null;
@@ -395,11 +394,11 @@ public final class Applier {
                     view.putShared(
                             key,
                             entry.array(),
-                            plainWrite.valueOffset(),
-                            plainWrite.valueLength(),
+                            simpleWrite.valueOffset(),
+                            simpleWrite.valueLength(),
                             lease);
             recorder.operations()
-                    .recordPlainPut((long) key.length + plainWrite.valueLength(), isGuarded);
+                    .recordPlainPut((long) key.length + simpleWrite.valueLength(), isGuarded);
             view.end();
             ResponseBody body =
                     isGuarded && isAwaited() ? new GuardedPutBody(revision) : ResponseBody.EMPTY;

@@ -11,7 +11,6 @@ import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.WireFormat;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.RequestHeader;
-import dev.plinth.server.key.PlainWrite;
 import dev.plinth.server.state.auth.AuthNames;
 import java.io.IOException;
 import java.util.Set;
@@ -150,15 +149,13 @@ final class EntryReader {
         return requestField;
     }
 
-    /**
-     * Parses the request into {@code write} without copying it. Returns false unless it is one of
-     * the simple puts and transactions that {@link PlainWrite} accepts.
-     */
-    boolean tryReadInto(PlainWrite write) {
+    /** Reads the request into {@code write} without copying it. Returns whether it is simple. */
+    boolean tryReadInto(SimpleWrite write) {
+        int bodyEnd = bodyOffset + bodyLength;
         return requestField == InternalRaftRequest.PUT_FIELD_NUMBER
-                ? write.readPut(data, bodyOffset, bodyLength)
+                ? write.readPut(data, bodyOffset, bodyEnd)
                 : requestField == InternalRaftRequest.TXN_FIELD_NUMBER
-                        && write.readGuardedPut(data, bodyOffset, bodyLength);
+                        && write.readTxn(data, bodyOffset, bodyEnd);
     }
 
     /** The content for an {@link ExtensionChange}; null if the entry has none. */

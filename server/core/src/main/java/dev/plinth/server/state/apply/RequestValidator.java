@@ -19,13 +19,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Checks key-value requests before the proposal or the read, without using any state. Although the
- * class is in the package {@code apply}, its checks never run while an entry is applied, so a new
+ * class is in the package {@code apply}, it refuses nothing while an entry is applied, so a new
  * rule cannot make the members of a mixed cluster differ.
  *
- * <p><b>Most writes take a fast path on which they are not decoded, and skip the {@code check}
- * methods</b>; see {@code clients.encoding.FastPathWrite}. So add a rule about the key of a put to
- * {@link #errorOfPutKey}, which both paths use. If you add any other rule about writes, make the
- * fast path decline the requests that break it.
+ * <p><b>Most writes are {@linkplain SimpleWrite simple}, are not decoded, and skip the {@code
+ * check} methods.</b> So add a rule about the key of a put to {@link #errorOfPutKey}, which all
+ * puts pass. If you add any other rule about writes, make {@link SimpleWrite} decline the requests
+ * that break it.
  *
  * <p>Immutable. Takes time linear in the number of operations, except for {@link #checkOverlap},
  * which sorts keys.
@@ -99,13 +99,13 @@ public final class RequestValidator {
     }
 
     /** Whether a put of this key, without options, is valid whatever its value and lease are. */
-    public static boolean acceptsAnyPutOf(byte[] array, int keyStart, int keyEnd) {
+    static boolean acceptsAnyPutOf(byte[] array, int keyStart, int keyEnd) {
         return errorOfPutKey(array, keyStart, keyEnd) == null
                 && !isQuotaKey(array, keyStart, keyEnd);
     }
 
     /**
-     * Checks a put. It is not called for a put on the fast path, which asks {@link
+     * Checks a put. It is not called for a simple put, which asks {@link
      * #acceptsAnyPutOf} instead.
      */
     public void check(PutRequest request) throws RefusedException {

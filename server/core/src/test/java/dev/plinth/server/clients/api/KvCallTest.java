@@ -185,7 +185,9 @@ final class KvCallTest {
             view.put(new byte[] {'k'}, new byte[100_000], 0);
             view.end();
         }
-        byte[] update = success(operation("k", "v")).concat(hex("1a050a030a016b")).toByteArray();
+        ByteString compare = hex("0a0710021a016b3002");
+        ByteString get = hex("1a050a030a016b");
+        byte[] update = compare.concat(success(operation("k", "v"))).concat(get).toByteArray();
         FakeCall first = txn(update);
         assertThat(memory.chargedBytes(Use.READS)).isZero();
         FakeCall second = txn(update);
