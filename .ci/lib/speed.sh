@@ -1,24 +1,54 @@
 # shellcheck shell=bash
-# Tells a loss of speed from the noise of a shared machine. SpeedGuardTest tests it. Needs the option pipefail.
+# The speed guard: compares this build with the last release. SpeedGuardTest tests it. Needs the option pipefail.
+#
+# Each line of .ci/speed.tsv has a load, a figure, and the expected ratio of this build to that release.
 
-# COMMAND...: runs a comparison of "plinth bench" that has --against, up to three times. Fails if the same figure is
-# worse in all three runs, or if a run fails for another reason. A comparison has up to 20 figures, and noise alone
-# often makes one of them worse in a single run.
+# LAST_RELEASE: the launcher of that release. Leaves the measured ratios in target/speed.tsv.
+#
+# Puts, events and pages each have a load of their own at a single member, so that other work does not hide their cost.
 guard_speed() {
-  local run status worse always_worse output=target/speed.txt
   mkdir -p target
-  for run in 1 2 3; do
-    status=0
-    "$@" | tee "$output" || status=$?
-    [ $status = 1 ] || return $status
-    worse=$(sed -n 's/^worse than before: \(.*\): x[^:]*$/\1/p' "$output")
-    [ -n "$worse" ] || return $status
-    [ $run != 1 ] || always_worse=$worse
-    if ! always_worse=$(grep -Fx -e "$always_worse" <<<"$worse"); then
-      echo "speed: passed, because each figure was within the limit in at least one run"
-      return 0
-    fi
-    printf 'speed: worse in every run so far (%s of 3):\n%s\n' $run "$always_worse"
-  done
-  return 1
+  {
+    measure_speed "$1" --members 1 --warm-up-seconds 20 --case writes,events,pages,gets,one-client &&
+      measure_speed "$1" --members 3 --warm-up-seconds 40 --case updates,light,large
+  } 3>target/speed-all.tsv && judge_speed .ci/speed.tsv target/speed-all.tsv target/speed.tsv
+}
+
+# LAST_RELEASE FLAG...: writes the median ratios of three alternating runs to descriptor 3.
+#
+# By default, release 0.5.0 would warm itself up during the rounds, and that CPU time would count for their calls.
+measure_speed() {
+  rm -f target/speed-part.tsv
+  ./plinth bench go-client --peer "release=$1 server --warm-up=false" --peer 'this=./plinth server' --runs 3 \
+    --go-load "$PLINTH_PEERS/bin/go-load" --record target/speed-part.tsv "${@:2}" && cat target/speed-part.tsv >&3
+}
+
+# EXPECTED MEASURED OUTPUT: fails if a ratio is out of bounds, or if only one of the files has a load. Writes the measured
+# ratios of the expected figures to OUTPUT.
+#
+# CPU time may differ from its expected ratio by a factor of 1.15 in either direction. A larger gain must be recorded,
+# or it would hide a later loss. As 1.15 squared is below 4/3, a third more CPU time always fails. Rates and latencies
+# depend on the disk and vary more, so they may be worse by a factor of 1.25.
+judge_speed() {
+  LC_ALL=C awk -F '\t' -v output="$3" '
+    function fail(text) { print "speed: " text; failures++ }
+    BEGIN { printf "" >output }
+    FILENAME == ARGV[1] { measured[$1 FS $2] = $3; unexpected[$1]; next }
+    { figures++; delete unexpected[$1] }
+    !(measured[$1 FS $2] > 0) { fail("not measured: " $1 ": " $2); next }
+    {
+      ratio = measured[$1 FS $2]
+      print $1 FS $2 FS ratio >output
+      loss = $2 ~ /per second/ ? $3 / ratio : ratio / $3
+      isCpu = $2 ~ /^CPU/
+      text = sprintf("%s: %s: x%.2f, expected x%.2f", $1, $2, ratio, $3)
+      if (loss > (isCpu ? 1.15 : 1.25)) fail("worse: " text)
+      else if (isCpu && loss < 1 / 1.15) fail("better, so copy its line from " output " to " FILENAME ": " text)
+    }
+    END {
+      for (load in unexpected) fail("no expected ratio: " load)
+      if (!figures) fail("no figure is expected")
+      if (!failures) print "speed: all " figures " figures are as expected"
+      exit failures > 0
+    }' "$2" "$1"
 }

@@ -50,6 +50,7 @@ public final class RatioFiles {
         // Both flags may name the same file, so it must be read first.
         try {
             if (baselineFile != null) {
+                ratios.missingIn(baselineFile).forEach(output);
                 report(ratios.worseThan(baselineFile), output);
             }
         } finally {

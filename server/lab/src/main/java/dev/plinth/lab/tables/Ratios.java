@@ -115,6 +115,18 @@ public final class Ratios {
         return worse;
     }
 
+    /** Returns one line for each measured load of which the file has no ratio. */
+    List<String> missingIn(Path file) throws IOException {
+        List<String> lines = Files.readAllLines(file);
+        return ratios.keySet().stream()
+                .map(Key::load)
+                .distinct()
+                .filter(load ->
+                        lines.stream().noneMatch(line -> line.strip().startsWith(load + "\t")))
+                .map(load -> "not compared, because the file lacks it: " + load)
+                .toList();
+    }
+
     private static double parseOrNaN(String ratio) {
         try {
             return Double.parseDouble(ratio);

@@ -75,6 +75,16 @@ class RatiosTest {
     }
 
     @Test
+    void namesALoadThatTheFileLacks() throws IOException {
+        Path file = folder.resolve("ratios");
+        Files.writeString(file, "PUT, 1 member, renamed\trate\t2\n");
+        assertThat(ratios(2, 0.5).missingIn(file))
+                .containsExactly("not compared, because the file lacks it: PUT, 1 member");
+        ratios(2, 0.5).write(file);
+        assertThat(ratios(2, 0.5).missingIn(file)).isEmpty();
+    }
+
+    @Test
     void reportsInvalidFiles() throws IOException {
         Path file = folder.resolve("ratios");
         Files.writeString(file, "\nPUT, 1 member rate 2");
