@@ -56,18 +56,6 @@
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>
-    <!-- ArchitectureTest looks at the proxies too. -->
-    <dependency>
-      <groupId>dev.plinth</groupId>
-      <artifactId>plinth-proxy</artifactId>
-      <version>${project.version}</version>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>com.tngtech.archunit</groupId>
-      <artifactId>archunit-junit5</artifactId>
-      <scope>test</scope>
-    </dependency>
   </dependencies>
 
   <build>

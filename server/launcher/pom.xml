@@ -11,7 +11,7 @@
 
   <!--
     The last module of the build. It depends on everything that the launcher can start, and has the tests that need all
-    of it.
+    of it, and those of the repository itself.
   -->
   <artifactId>plinth-launcher</artifactId>
   <name>Plinth launcher: completes target/dist</name>
@@ -56,6 +56,11 @@
       <artifactId>plinth-walio</artifactId>
       <version>${project.version}</version>
       <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>com.tngtech.archunit</groupId>
+      <artifactId>archunit-junit5</artifactId>
       <scope>test</scope>
     </dependency>
   </dependencies>

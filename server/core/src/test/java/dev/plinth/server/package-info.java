@@ -1,4 +1,4 @@
-/** Tests for the whole source tree: allowed dependencies and house rules. */
+/** Sends damaged messages to the parsers of the server. */
 @NullMarked
 package dev.plinth.server;
 

@@ -1,4 +1,4 @@
-package dev.plinth.server;
+package dev.plinth.launcher.repository;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;

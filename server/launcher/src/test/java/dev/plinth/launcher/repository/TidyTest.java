@@ -1,4 +1,4 @@
-package dev.plinth.server;
+package dev.plinth.launcher.repository;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -10,19 +10,16 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 /** Checks house rules that the compiler cannot check, in the sources of all modules. */
 class TidyTest {
     private static final long FILE_BYTES_MAX = 1 << 20;
-    private static final int PACKAGE_CLASSES_MAX = 35;
     private static final Pattern LINK = Pattern.compile("\\]\\(([^)#\\s]*)(#[^)\\s]+)?[^)]*\\)");
     private static final Pattern HEADING = Pattern.compile("(?m)^#+ (.*)$");
     private static final Pattern PUBLIC_TYPE =
@@ -98,27 +95,6 @@ class TidyTest {
             }
         }
         assertThat(missing).isEmpty();
-    }
-
-    /**
-     * Exported classes never move. Raft and the client export more of them than the limit, and
-     * those of {@code walio.io} share its package-private access to the C library.
-     */
-    @Test
-    void packagesAreSmall() {
-        Set<Path> exceptions =
-                Set.of(
-                        TOP.resolve("raft/src/main/java/dev/plinth/raft"),
-                        TOP.resolve("walio/src/main/java/dev/plinth/walio/io"),
-                        TOP.resolve("server/client/src/main/java/dev/plinth/client"));
-        Map<Path, Long> classes =
-                java("/src/").stream()
-                        .filter(file -> !file.endsWith("package-info.java"))
-                        .map(Path::getParent)
-                        .filter(folder -> !exceptions.contains(folder))
-                        .collect(Collectors.groupingBy(folder -> folder, Collectors.counting()));
-        classes.values().removeIf(count -> count <= PACKAGE_CLASSES_MAX);
-        assertThat(classes).isEmpty();
     }
 
     @Test

@@ -1,4 +1,4 @@
-package dev.plinth.lab;
+package dev.plinth.launcher.repository;
 
 import static com.tngtech.archunit.base.DescribedPredicate.alwaysTrue;
 import static com.tngtech.archunit.base.DescribedPredicate.not;
@@ -39,10 +39,7 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/**
- * Which modules and packages may depend on which others. This test is here because this module sees
- * all the others, except for the disk laboratory.
- */
+/** Which modules and packages may depend on which others. */
 class ArchitectureTest {
     private static JavaClasses all;
 

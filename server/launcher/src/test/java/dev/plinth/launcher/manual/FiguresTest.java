@@ -1,4 +1,4 @@
-package dev.plinth.tools.documents;
+package dev.plinth.launcher.manual;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package dev.plinth.server;
+package dev.plinth.launcher.manual;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -57,7 +57,8 @@ class DocumentNamesTest {
 
     @Test
     void everyNameExistsInTheCode() throws IOException {
-        List<Path> pages = new ArrayList<>(List.of(TOP.resolve("README.md")));
+        List<Path> pages =
+                new ArrayList<>(List.of(TOP.resolve("README.md"), TOP.resolve("server/README.md")));
         try (Stream<Path> files = Files.walk(TOP.resolve("docs"))) {
             files.filter(file -> file.toString().endsWith(".md")).forEach(pages::add);
         }

@@ -1,4 +1,4 @@
-package dev.plinth.tools.documents;
+package dev.plinth.launcher.manual;
 
 import dev.plinth.report.Axis;
 import dev.plinth.report.Svg;

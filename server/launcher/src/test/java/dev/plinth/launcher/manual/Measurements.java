@@ -1,4 +1,4 @@
-package dev.plinth.tools.documents;
+package dev.plinth.launcher.manual;
 
 import java.util.List;
 import java.util.stream.IntStream;
