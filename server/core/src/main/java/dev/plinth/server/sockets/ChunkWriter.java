@@ -22,12 +22,6 @@ public final class ChunkWriter {
     private final ChannelHandlerContext codec;
 
     /**
-     * Lends one of the event loop's reusable buffers until the next flush, which saves an
-     * allocation.
-     */
-    private final BufferLoan loan = new BufferLoan();
-
-    /**
      * Creates a writer that bypasses the HTTP codec, after that codec has sent the head of the
      * response.
      */
@@ -44,9 +38,7 @@ public final class ChunkWriter {
     /** A buffer for the data of a chunk. It has room for at least {@code bytes}, and can grow. */
     public ByteBuf newChunkBuffer(int bytes) {
         int capacity = SIZE_LINE_BYTES_MAX + bytes + LINE_END_BYTES;
-        ByteBuf lent = capacity <= BufferLoan.BUFFER_BYTES ? loan.begin(codec.alloc()) : null;
-        ByteBuf chunk = lent == null ? codec.alloc().ioBuffer(capacity) : lent;
-        return chunk.setIndex(SIZE_LINE_BYTES_MAX, SIZE_LINE_BYTES_MAX);
+        return codec.alloc().ioBuffer(capacity).setIndex(SIZE_LINE_BYTES_MAX, SIZE_LINE_BYTES_MAX);
     }
 
     /**
@@ -75,6 +67,5 @@ public final class ChunkWriter {
     /** Sends what has been written. */
     public void flush() {
         codec.flush();
-        loan.end();
     }
 }

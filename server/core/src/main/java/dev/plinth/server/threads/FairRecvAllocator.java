@@ -1,6 +1,5 @@
 package dev.plinth.server.threads;
 
-import dev.plinth.server.sockets.BufferLoan;
 import dev.plinth.server.sockets.ReusedReadBufferAllocator;
 import dev.plinth.walio.io.Clock;
 import io.netty.buffer.ByteBuf;
@@ -39,10 +38,8 @@ public final class FairRecvAllocator implements RecvByteBufAllocator {
      */
     public FairRecvAllocator(int bytesMin, int bytesMax, Clock clock) {
         this.adaptiveAllocator =
-                new ReusedReadBufferAllocator(
-                        new AdaptiveRecvByteBufAllocator(
-                                        bytesMin, Math.max(bytesMin, INITIAL_BYTES), bytesMax)
-                                .maxMessagesPerRead(1));
+                new AdaptiveRecvByteBufAllocator(bytesMin, Math.max(bytesMin, INITIAL_BYTES), bytesMax)
+                        .maxMessagesPerRead(1);
         this.bytesMax = bytesMax;
         this.clock = clock;
     }
@@ -67,12 +64,7 @@ public final class FairRecvAllocator implements RecvByteBufAllocator {
 
         @Override
         public ByteBuf allocate(ByteBufAllocator allocator) {
-            // The adaptive handle returns either a reusable buffer of BufferLoan.BUFFER_BYTES, or a
-            // buffer
-            // of the size that it guesses. If the limit is lower, allocate a smaller buffer to
-            // enforce it.
-            boolean isLimited = limit < Math.max(BufferLoan.BUFFER_BYTES, adaptiveHandle.guess());
-            return isLimited ? allocator.ioBuffer(guess()) : adaptiveHandle.allocate(allocator);
+            return allocator.ioBuffer(guess());
         }
 
         @Override

@@ -120,7 +120,6 @@ class SlowReceiverTest {
         assertHasAllBytes(receiver);
     }
 
-    /** Short chunks are written into buffers that the event loop reuses. */
     @Test
     void chunksOfARaftStreamArriveInOrder() {
         listener.pipeline().addLast(new ChannelInboundHandlerAdapter());

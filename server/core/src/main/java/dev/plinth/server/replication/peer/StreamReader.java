@@ -13,8 +13,6 @@ import dev.plinth.server.replication.peer.codec.WarmUpNotice;
 import dev.plinth.server.replication.peer.http.PeerHeaders;
 import dev.plinth.server.replication.peer.http.PeerIdentity;
 import dev.plinth.server.replication.peer.http.PeerUrl;
-import dev.plinth.server.sockets.ChunkReader;
-import dev.plinth.server.sockets.ReusedReadBufferAllocator;
 import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.server.state.origin.Origin;
 import io.netty.buffer.ByteBuf;
@@ -24,13 +22,11 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.EventLoop;
 import io.netty.handler.codec.http.DefaultFullHttpRequest;
-import io.netty.handler.codec.http.HttpClientCodec;
 import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpObject;
 import io.netty.handler.codec.http.HttpResponse;
-import io.netty.handler.codec.http.HttpUtil;
 import io.netty.handler.codec.http.HttpVersion;
 import io.netty.handler.codec.http.LastHttpContent;
 import io.netty.util.ReferenceCountUtil;
@@ -71,6 +67,10 @@ final class StreamReader {
      */
     private static final int COUNTED_BYTES_MIN = 512;
 
+    /** With less, an entry that follows a few heartbeats would need two reads and a copy. */
+    private static final int READ_BYTES_MIN = 16 << 10;
+
+    private static final int READ_BYTES_MAX = 64 << 10;
     private static final int READS_PER_TURN = 16;
     private static final int ERROR_BODY_BYTES_MAX = 1024;
 
@@ -176,7 +176,6 @@ final class StreamReader {
         private final List<Message> arrived = new ArrayList<>();
         private final StringBuilder errorBody = new StringBuilder();
         private final Consumer<Message> onMessage = this::admit;
-        private final ChunkReader chunks = new ChunkReader();
 
         /** Null until the member has accepted the stream. */
         private @Nullable StreamDecoder decoder;
@@ -210,13 +209,12 @@ final class StreamReader {
                 var _ = context.close();
                 return;
             }
-            var sizes = new AdaptiveRecvByteBufAllocator().maxMessagesPerRead(READS_PER_TURN);
-            // ReusedReadBufferAllocator reads into a buffer that is reused, instead of allocating
-            // one for each
-            // read.
+            var sizes =
+                    new AdaptiveRecvByteBufAllocator(
+                            READ_BYTES_MIN, READ_BYTES_MIN, READ_BYTES_MAX);
             context.channel()
                     .config()
-                    .setRecvByteBufAllocator(new ReusedReadBufferAllocator(sizes));
+                    .setRecvByteBufAllocator(sizes.maxMessagesPerRead(READS_PER_TURN));
             lastReadNanos = peerContext.clock().monotonicNanos();
             checkSilence(context);
             PeerIdentity self = peerContext.self();
@@ -240,11 +238,6 @@ final class StreamReader {
                     return;
                 }
                 recordArrivalOrThrowIfStale();
-                // Raw bytes arrive once onResponseHead has removed the HTTP codec.
-                if (part instanceof ByteBuf bytes) {
-                    onChunks(context, bytes);
-                    return;
-                }
                 if (part instanceof HttpObject object && object.decoderResult().isFailure()) {
                     throw new IOException("malformed response", object.decoderResult().cause());
                 }
@@ -355,26 +348,8 @@ final class StreamReader {
                 isAccepted = true;
                 status.activate();
                 streamLog().info("established TCP streaming connection with remote peer");
-                if (HttpUtil.isTransferEncodingChunked(response)) {
-                    // ChunkReader decodes the body from here on. When the codec is removed, it
-                    // passes on the bytes that have come after the head.
-                    context.pipeline().remove(HttpClientCodec.class);
-                }
             } else {
                 errorStatus = code;
-            }
-        }
-
-        private void onChunks(ChannelHandlerContext context, ByteBuf in) throws IOException {
-            int end = in.writerIndex();
-            int bytes;
-            while ((bytes = chunks.skipToData(in)) > 0) {
-                // Show the decoder only this chunk's data, and then restore the buffer's end.
-                onBody(in.writerIndex(in.readerIndex() + bytes));
-                in.writerIndex(end);
-            }
-            if (bytes == ChunkReader.END) {
-                onResponseEnd(context);
             }
         }
 
