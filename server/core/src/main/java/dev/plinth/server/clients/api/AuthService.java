@@ -217,7 +217,7 @@ final class AuthService {
     }
 
     private static void runUnlessAbandoned(UnaryCall call, SlowStep step) {
-        if (call.permit().isAbandoned()) {
+        if (call.permit().isClosed()) {
             // The call has ended. If its step still ran, a client's retry would wait for the
             // password checks of all its earlier attempts.
             call.fail(Status.CANCELLED);

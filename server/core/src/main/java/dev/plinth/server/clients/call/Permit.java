@@ -44,8 +44,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Any thread may close, pin and unpin, but only one at a time may acquire. Closing marks the
  * permit as closed, and then reads what is held. Acquiring stores what it holds, and then checks
  * whether the permit is closed. So if the two race, at least one of them releases it. Closing costs
- * one atomic swap. A pin costs two atomic additions, or nothing without a memory budget. The permit
- * is also the call's {@link Job} in the scheduler, which saves an object.
+ * one atomic swap. A pin costs two atomic additions. The permit is also the call's {@link Job} in
+ * the scheduler, which saves an object.
  */
 public final class Permit extends Job implements ResponseCharging.Memory {
     /** The code that serves the call. */
@@ -105,9 +105,6 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     private final MemoryBudget memory;
     private final Holder holder;
 
-    /** Whether there is a memory budget. Pins count only then. */
-    private final boolean isCharged;
-
     /** The number of pins, plus one until the permit is closed. */
     private volatile int references = 1;
 
@@ -157,7 +154,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     /**
      * The memory of a proposed call, without its log entry. It is charged only if the call ends
      * before the proposal does. The value is negative before that charge, and positive after it. It
-     * is 0 if there is no proposal, or if {@link #isCharged} is false.
+     * is 0 if there is no proposal.
      */
     private volatile long proposalBytes;
 
@@ -167,7 +164,6 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         this.call = call;
         this.memory = memory;
         this.holder = holder;
-        this.isCharged = memory.isBounded();
     }
 
     /**
@@ -212,11 +208,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
                 reservation.close();
             }
         } finally {
-            if (isCharged) {
-                unpin();
-            } else {
-                releaseRequestAndOpenCall();
-            }
+            unpin();
         }
     }
 
@@ -237,14 +229,6 @@ public final class Permit extends Job implements ResponseCharging.Memory {
 
     public boolean isClosed() {
         return onClose.equals(Sentinel.CLOSED);
-    }
-
-    /**
-     * Whether work for the call should be skipped, because the call has ended and only pins keep
-     * its memory charged. Always false while pins do not count.
-     */
-    public boolean isAbandoned() {
-        return isCharged && isClosed();
     }
 
     /**
@@ -278,9 +262,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      * ended.
      */
     public void pin() {
-        if (isCharged) {
-            REFERENCES.incrementAndGet(this);
-        }
+        REFERENCES.incrementAndGet(this);
     }
 
     /**
@@ -290,19 +272,13 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     public void unpin() {
         // Another thread may pin between the decrement and the compareAndSet. Its unpin then does
         // the release.
-        if (isCharged
-                && REFERENCES.decrementAndGet(this) == 0
-                && REFERENCES.compareAndSet(this, 0, RELEASED)) {
+        if (REFERENCES.decrementAndGet(this) == 0 && REFERENCES.compareAndSet(this, 0, RELEASED)) {
             releaseRequestAndOpenCall();
         }
     }
 
     /** Gives a task to a pool, and pins the call until the task is done or rejected. */
     public void runOn(Executor pool, Runnable task) {
-        if (!isCharged) {
-            pool.execute(task);
-            return;
-        }
         pin();
         PinnedTask pinned = new PinnedTask(task);
         try {
@@ -347,7 +323,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      */
     public void passPinsTo(Permit outer) {
         // Pin this permit while onRelease is set. The count is negative if it is released already.
-        if (isCharged && REFERENCES.incrementAndGet(this) > 0) {
+        if (REFERENCES.incrementAndGet(this) > 0) {
             outer.pin();
             onRelease = outer::unpin;
         }
@@ -649,12 +625,10 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      */
     public void beginProposal(int requestBytes, boolean keepsTurn) {
         proposalHasTurn = keepsTurn;
-        if (isCharged) {
-            long callBytes = SingleRequest.CALL_BYTES + (long) call.headers().estimatedBytes();
-            proposalBytes = -(callBytes + requestBytes);
-            if (isClosed()) {
-                chargeProposal();
-            }
+        long callBytes = SingleRequest.CALL_BYTES + (long) call.headers().estimatedBytes();
+        proposalBytes = -(callBytes + requestBytes);
+        if (isClosed()) {
+            chargeProposal();
         }
     }
 
@@ -694,7 +668,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      * it gets the response or the error.
      */
     public void endProposal() {
-        long bytes = isCharged ? PROPOSAL_BYTES.getAndSet(this, 0) : 0;
+        long bytes = PROPOSAL_BYTES.getAndSet(this, 0);
         if (bytes > 0) {
             memory.releaseWrite(bytes);
         }
