@@ -8,7 +8,7 @@ import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.boot.extension.StartPlan;
 import dev.plinth.server.boot.extension.StartingMember;
-import dev.plinth.server.clients.api.Defragmenter;
+import dev.plinth.server.clients.api.maintenance.Defragmenter;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;

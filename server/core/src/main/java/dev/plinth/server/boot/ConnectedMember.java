@@ -8,7 +8,7 @@ import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.MemberMetrics;
 import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.boot.engine.PromotionMetrics;
-import dev.plinth.server.clients.api.LocalLeases;
+import dev.plinth.server.clients.api.lease.LocalLeases;
 import dev.plinth.server.clients.context.ClusterActions;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.clients.fair.Fairness;

@@ -1,6 +1,5 @@
 package dev.plinth.server.threads;
 
-import dev.plinth.server.sockets.ReusedReadBufferAllocator;
 import dev.plinth.walio.io.Clock;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
@@ -38,7 +37,8 @@ public final class FairRecvAllocator implements RecvByteBufAllocator {
      */
     public FairRecvAllocator(int bytesMin, int bytesMax, Clock clock) {
         this.adaptiveAllocator =
-                new AdaptiveRecvByteBufAllocator(bytesMin, Math.max(bytesMin, INITIAL_BYTES), bytesMax)
+                new AdaptiveRecvByteBufAllocator(
+                                bytesMin, Math.max(bytesMin, INITIAL_BYTES), bytesMax)
                         .maxMessagesPerRead(1);
         this.bytesMax = bytesMax;
         this.clock = clock;

@@ -21,7 +21,7 @@ import dev.plinth.server.boot.engine.StorePolicy;
 import dev.plinth.server.boot.extension.OpenedMember;
 import dev.plinth.server.boot.formation.ClusterPlan;
 import dev.plinth.server.boot.formation.NewCluster;
-import dev.plinth.server.clients.api.LocalLeases;
+import dev.plinth.server.clients.api.lease.LocalLeases;
 import dev.plinth.server.clients.context.ClusterActions;
 import dev.plinth.server.clients.context.ServiceContext;
 import dev.plinth.server.config.ConfigException;

@@ -55,7 +55,7 @@ class TracingIT {
             put(server);
         }
         assertThat(Files.readString(loaded))
-                .contains("dev.plinth.server.clients.api.KvService")
+                .contains("dev.plinth.server.clients.api.kv.KvService")
                 .doesNotContain("dev.plinth.server.observability.Tracing", "io.opentelemetry");
     }
 

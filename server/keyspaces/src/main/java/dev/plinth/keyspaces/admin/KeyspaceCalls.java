@@ -4,7 +4,7 @@ import com.google.protobuf.StringValue;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
 import dev.plinth.api.etcdserverpb.SnapshotResponse;
 import dev.plinth.server.clients.api.InsightCalls;
-import dev.plinth.server.clients.api.SnapshotStream;
+import dev.plinth.server.clients.api.maintenance.SnapshotStream;
 import io.grpc.MethodDescriptor;
 
 /**

@@ -5,7 +5,7 @@ import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.replica.Replica;
 import dev.plinth.keyspaces.replica.ThrottledDisk;
 import dev.plinth.server.clients.api.InsightCalls;
-import dev.plinth.server.clients.api.SnapshotStream;
+import dev.plinth.server.clients.api.maintenance.SnapshotStream;
 import dev.plinth.server.clients.call.Client;
 import dev.plinth.server.clients.call.StreamSender;
 import dev.plinth.server.clients.call.UnaryCall;

@@ -1,8 +1,8 @@
 package dev.plinth.launcher.manual;
 
+import dev.plinth.launcher.manual.Measurements.Pair;
 import dev.plinth.report.Axis;
 import dev.plinth.report.Svg;
-import dev.plinth.tools.documents.Measurements.Pair;
 import java.util.List;
 import java.util.Locale;
 

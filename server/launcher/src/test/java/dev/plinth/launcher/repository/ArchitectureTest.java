@@ -361,7 +361,7 @@ class ArchitectureTest {
     @Test
     void servicesDoNotKnowTheSockets() {
         forbid(
-                List.of("dev.plinth.server.clients.api", "dev.plinth.server.clients.concurrency"),
+                List.of("dev.plinth.server.clients.api..", "dev.plinth.server.clients.concurrency"),
                 "io.netty.channel..",
                 "dev.plinth.server.clients.listener");
     }

@@ -119,7 +119,7 @@ public enum PlantedBug {
     /** A call about a lease waits for entries that no follower has yet. */
     LEASE_WAITS_FOR_ALL_DECLARED(
             in(
-                    "dev.plinth.server.clients.api.EarlyCommits",
+                    "dev.plinth.server.clients.api.shared.EarlyCommits",
                     "awaitAcknowledged",
                     withResultOf("committedIndex", Long.MAX_VALUE))),
 
@@ -213,7 +213,7 @@ public enum PlantedBug {
     /** A leader does not wait for a lease that a follower has just granted. */
     LEASE_OF_FOLLOWER_UNKNOWN(
             in(
-                    "dev.plinth.server.clients.api.EarlyCommits",
+                    "dev.plinth.server.clients.api.shared.EarlyCommits",
                     "awaitAcknowledged",
                     calling("visibleIndex", "committedIndex"))),
 

@@ -20,7 +20,7 @@ import java.util.concurrent.Executor;
 /** A call whose client accepts everything and counts what it received. Not thread-safe. */
 public final class RecordedCall extends Call {
     /** Calls only ask the member for numbers, such as those in the header of a response. */
-    static final LocalMember MEMBER = returningOnes(LocalMember.class);
+    public static final LocalMember MEMBER = returningOnes(LocalMember.class);
 
     /** It stands still, so no call is slow enough for the log. */
     private static final Clock CLOCK = returningOnes(Clock.class);

@@ -4,7 +4,7 @@ import com.sun.management.OperatingSystemMXBean;
 import dev.plinth.raft.Bytes;
 import dev.plinth.raft.RaftException;
 import dev.plinth.server.clients.activity.CallObservers;
-import dev.plinth.server.clients.api.SpaceCheck;
+import dev.plinth.server.clients.api.shared.SpaceCheck;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryMetrics;
 import dev.plinth.server.clients.budget.StoreMemory;

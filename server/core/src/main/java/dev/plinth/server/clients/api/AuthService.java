@@ -8,6 +8,7 @@ import dev.plinth.api.etcdserverpb.AuthenticateRequest;
 import dev.plinth.api.etcdserverpb.AuthenticateResponse;
 import dev.plinth.api.etcdserverpb.InternalAuthenticateRequest;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
+import dev.plinth.server.clients.api.shared.Proposer;
 import dev.plinth.server.clients.call.CallBarrier;
 import dev.plinth.server.clients.call.Callers;
 import dev.plinth.server.clients.call.MemberState;

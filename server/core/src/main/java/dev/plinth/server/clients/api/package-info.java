@@ -1,5 +1,6 @@
 /**
- * The gRPC services of the client port, one class per service.
+ * The gRPC services of the client port. A service with several classes has a package below this
+ * one.
  *
  * <p>{@link dev.plinth.server.clients.api.Services} puts the services together. They use the member
  * through {@link dev.plinth.server.replication.member.LocalMember}, and read from the store.

@@ -6,6 +6,7 @@ import com.google.protobuf.StringValue;
 import dev.plinth.api.etcdserverpb.AuthGrpc;
 import dev.plinth.api.etcdserverpb.AuthRoleAddRequest;
 import dev.plinth.api.etcdserverpb.AuthUserAddRequest;
+import dev.plinth.server.clients.api.shared.Proposer;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.call.FakeCall;
 import dev.plinth.server.error.EtcdError;

@@ -11,6 +11,8 @@ import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
 import dev.plinth.pagestore.error.DatabaseException;
+import dev.plinth.server.clients.api.shared.LeaderMonitor;
+import dev.plinth.server.clients.api.watch.WatchHandler;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.call.FakeCall;

@@ -22,6 +22,9 @@ import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.mvcc.lease.LessorOptions;
 import dev.plinth.pagestore.Database;
 import dev.plinth.server.clients.activity.CallObservers;
+import dev.plinth.server.clients.api.shared.LeaderMonitor;
+import dev.plinth.server.clients.api.shared.SpaceCheck;
+import dev.plinth.server.clients.api.watch.WatchHandler;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.StoreMemory;
 import dev.plinth.server.clients.call.Callers;
@@ -86,21 +89,21 @@ public final class ServiceSurroundings implements AutoCloseable {
     private static final int MAP_BYTES = 1 << 20;
 
     public final FakeMember member = new FakeMember();
-    final Metrics metrics = new Metrics();
-    final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
+    public final Metrics metrics = new Metrics();
+    public final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
 
     /** The clock for measurements. */
-    LongSupplier clock = System::nanoTime;
+    public LongSupplier clock = System::nanoTime;
 
     /** The clock for the age of calls. */
-    LongSupplier callClock = System::nanoTime;
+    public LongSupplier callClock = System::nanoTime;
 
-    final Path file;
+    public final Path file;
     final StoreQuotas quotas = new StoreQuotas();
-    final Backend backend;
+    public final Backend backend;
     public final KeyValueStore store;
     public ServiceContext context;
-    final Callers callers;
+    public final Callers callers;
     private final AuthApplier users;
     private @Nullable MethodTable methods;
 
@@ -195,7 +198,7 @@ public final class ServiceSurroundings implements AutoCloseable {
     }
 
     /** Refuses writes if the database may not grow to this size. */
-    SpaceCheck space(BackendQuota quota) {
+    public SpaceCheck space(BackendQuota quota) {
         return new SpaceCheck(quota, context.state().alarms(), member, QuietLog.create());
     }
 
@@ -220,7 +223,7 @@ public final class ServiceSurroundings implements AutoCloseable {
         }
     }
 
-    TxnExecutor newTxnExecutor() {
+    public TxnExecutor newTxnExecutor() {
         return new TxnExecutor(
                 store.lessor(),
                 new NamespaceCheck(store.quotas()),
@@ -240,7 +243,7 @@ public final class ServiceSurroundings implements AutoCloseable {
     }
 
     /** Starts a call to the services, and sends its first request. */
-    FakeCall start(FakeCall call, byte[] request) {
+    public FakeCall start(FakeCall call, byte[] request) {
         call.start(handler(call.method()), request);
         return call;
     }
@@ -317,7 +320,7 @@ public final class ServiceSurroundings implements AutoCloseable {
     }
 
     /** Adds a user with a new role. */
-    void addUser(String name, String role) {
+    public void addUser(String name, String role) {
         apply(
                 InternalRaftRequest.AUTH_USER_ADD_FIELD_NUMBER,
                 AuthUserAddRequest.newBuilder().setName(name).setPassword("secret").build());
@@ -342,7 +345,7 @@ public final class ServiceSurroundings implements AutoCloseable {
     }
 
     /** Applies root's request to change users or roles. */
-    MessageLite apply(int field, MessageLite request) {
+    public MessageLite apply(int field, MessageLite request) {
         backend.beginEntry(backend.consistentIndex() + 1, 1);
         try {
             return users.apply(

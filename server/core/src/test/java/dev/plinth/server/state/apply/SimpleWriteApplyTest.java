@@ -2,36 +2,26 @@ package dev.plinth.server.state.apply;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import dev.plinth.server.state.result.RefusedException;
-import dev.plinth.server.testing.RandomWrites;
-import dev.plinth.mvcc.quota.NamespaceQuotas;
-import com.google.protobuf.Message;
-import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
-import com.google.protobuf.UnknownFieldSet;
-import dev.plinth.api.etcdserverpb.Compare;
 import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
-import dev.plinth.api.etcdserverpb.RangeRequest;
 import dev.plinth.api.etcdserverpb.RequestHeader;
-import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
-import dev.plinth.mvcc.RangeQuery;
-import dev.plinth.mvcc.RangeResult;
-import dev.plinth.mvcc.ReadView;
+import dev.plinth.mvcc.quota.NamespaceQuotas;
 import dev.plinth.server.state.result.ApplyResult;
+import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
+import dev.plinth.server.testing.RandomWrites;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A write that is read in place must have the same effects as one that protobuf has parsed. */
 final class SimpleWriteApplyTest {
@@ -108,7 +98,11 @@ final class SimpleWriteApplyTest {
                 InternalRaftRequest.Builder unusual;
                 boolean addsUser = step >= 500 && step < 500 + USERS.size();
                 if (addsUser || random.nextInt(8) == 0) {
-                    request = parse(addsUser ? USERS.get(step - 500) : OTHERS.get(random.nextInt(OTHERS.size())));
+                    request =
+                            parse(
+                                    addsUser
+                                            ? USERS.get(step - 500)
+                                            : OTHERS.get(random.nextInt(OTHERS.size())));
                     unusual = request;
                 } else {
                     Message write = nextValid(writes, inPlace);

@@ -2,26 +2,21 @@ package dev.plinth.server.state.apply;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.params.provider.CsvSource;
-import dev.plinth.api.etcdserverpb.PutRequest;
-import dev.plinth.api.etcdserverpb.Compare;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
-import dev.plinth.api.etcdserverpb.KVGrpc;
-import dev.plinth.api.etcdserverpb.RequestOp;
+import dev.plinth.api.etcdserverpb.Compare;
+import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.mvcc.quota.NamespaceQuotas;
-import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.walio.peers.Launcher;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
-import java.util.List;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Whatever the scan accepts must be what decoding and checking would have found. */

@@ -4,7 +4,7 @@ import dev.plinth.server.boot.WholeMember;
 import dev.plinth.server.boot.extension.KeyspaceHost;
 import dev.plinth.server.boot.extension.MemberExtension;
 import dev.plinth.server.boot.extension.RunningMember;
-import dev.plinth.server.clients.api.Defragmenter;
+import dev.plinth.server.clients.api.maintenance.Defragmenter;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.member.ClusterCalls;

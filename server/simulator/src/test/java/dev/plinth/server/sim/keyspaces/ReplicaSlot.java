@@ -6,7 +6,7 @@ import dev.plinth.mvcc.lease.Lessor;
 import dev.plinth.server.boot.engine.MemberCore;
 import dev.plinth.server.boot.engine.OpenedStorage;
 import dev.plinth.server.boot.extension.OpenedMember;
-import dev.plinth.server.clients.api.LocalLeases;
+import dev.plinth.server.clients.api.lease.LocalLeases;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.replication.member.LeaseCalls;
 import dev.plinth.server.sim.LogRecord;
