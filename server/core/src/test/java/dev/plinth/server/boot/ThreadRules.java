@@ -1,11 +1,12 @@
 package dev.plinth.server.boot;
 
+import dev.plinth.server.state.apply.SimpleWrite;
+import dev.plinth.server.state.apply.EntryReader;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.HardState;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.server.boot.WholeMember.Loop;
 import dev.plinth.server.replication.consensus.EntryLog;
-import dev.plinth.server.replication.consensus.SmallWrites;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.BooleanSupplier;
@@ -19,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  *   <li>Only the log writer uses the log, and only the apply loop applies entries. If the member is
  *       alone, the raft loop's own thread may do both.
- *   <li>A socket's thread may apply small writes, but not within a turn of raft.
+ *   <li>A socket's thread may apply simple writes, but not within a turn of raft.
  *   <li>Only sockets and the apply loop run raft's turns inline. Such a turn touches neither the
  *       log nor the store, because they may block.
  * </ul>
@@ -58,7 +59,7 @@ final class ThreadRules {
     /** Fails unless the current code may apply this entry. */
     void requireApplier(byte[] data, int offset, int length) {
         if (!new Role(Loop.SOCKET, false).equals(role.get())
-                || !new SmallWrites().isSmall(data, offset, length)) {
+                || !new EntryReader().readSimpleWrite(data, offset, length, new SimpleWrite())) {
             requireWorker(Loop.APPLY);
         }
     }

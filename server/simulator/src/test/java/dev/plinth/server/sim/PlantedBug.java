@@ -270,7 +270,7 @@ public enum PlantedBug {
             in(
                     "dev.plinth.server.replication.consensus.InlineApplyLimits",
                     "admits",
-                    returning("isSmall", 1))),
+                    returning("isShortAndSimple", 1))),
 
     /**
      * A new leader prolongs leases by half of what it must, although the old one may be an etcd.

@@ -1,5 +1,7 @@
 package dev.plinth.server.replication.consensus;
 
+import dev.plinth.server.state.apply.SimpleWrite;
+import dev.plinth.server.state.apply.EntryReader;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.EntryType;
 import dev.plinth.walio.io.Clock;
@@ -9,12 +11,15 @@ import java.util.function.LongPredicate;
 /**
  * Decides which entries a socket's thread may apply itself, in place of the apply loop's thread.
  * That is an <i>inline turn</i>. During it, the socket thread's clients and raft's heartbeats wait.
- * So the thread applies only a few {@link SmallWrites}, and spends only a tenth of its time on
+ * So the thread applies only a few short {@link SimpleWrite}s, and spends only a tenth of its time on
  * them. A high load or a slow turn thus moves the work back to the apply loop's thread. So does an
  * entry that may need a page which is not in memory.
  */
 final class InlineApplyLimits {
     static final int ENTRIES_MAX = 4;
+
+    /** The size of the longest entry. */
+    static final int BYTES_MAX = 32 << 10;
 
     /** The thread may spend 1 / TIME_SHARE_DIVISOR of its time on applying entries. */
     static final int TIME_SHARE_DIVISOR = 10;
@@ -25,7 +30,8 @@ final class InlineApplyLimits {
      */
     static final long TOLERANCE_NANOS = 50_000_000;
 
-    private final SmallWrites writes = new SmallWrites();
+    private final EntryReader reader = new EntryReader();
+    private final SimpleWrite write = new SimpleWrite();
     private final Clock clock;
     private final DatabaseReads reads;
     private final LongPredicate isAwaited;
@@ -57,27 +63,26 @@ final class InlineApplyLimits {
                 withinShareAtNanos - admittedNanos <= TOLERANCE_NANOS && !entries.isEmpty();
         for (int i = 0; admits && i < entries.size(); i++) {
             Entry entry = entries.get(i);
-            admits =
-                    entry.type() == EntryType.NORMAL
-                            && writes.isSmall(
-                                    entry.dataArray(), entry.dataOffset(), entry.dataLength())
-                            && hasPairsInMemory(entry);
+            admits = isShortAndSimple(entry) && hasPairInMemory(entry);
         }
         return admits;
     }
 
-    /** Looks up each stored pair that the entry may read. {@link #writes} has just scanned it. */
-    private boolean hasPairsInMemory(Entry entry) {
-        boolean hasQuotas = reads.hasPrefixQuotas();
-        for (int i = 0; i < writes.keyCount(); i++) {
-            boolean mayBeRead =
-                    (hasQuotas && writes.changesKey(i))
-                            || (writes.returnsPair(i) && isAwaited.test(writes.requestId()));
-            if (mayBeRead && !reads.isCached(writes.key(i, entry.dataArray()))) {
-                return false;
-            }
-        }
-        return true;
+    private boolean isShortAndSimple(Entry entry) {
+        return entry.type() == EntryType.NORMAL
+                && entry.dataLength() <= BYTES_MAX
+                && reader.readSimpleWrite(entry.dataArray(), entry.dataOffset(), entry.dataLength(), write);
+    }
+
+    /**
+     * Looks up the key's pair if the entry may read it: for prefix quotas, or for the response at
+     * the member with the waiting client. The entry has just been read into {@link #write}.
+     */
+    private boolean hasPairInMemory(Entry entry) {
+        boolean mayBeRead =
+                reads.hasPrefixQuotas()
+                        || (write.getsKeyOtherwise() && isAwaited.test(reader.requestId()));
+        return !mayBeRead || reads.isCached(write.key(entry.dataArray()));
     }
 
     /** Charges the time since the entries were admitted. */

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  *  otherwise the request, by its field number
  * </pre>
  */
-final class EntryReader {
+public final class EntryReader {
     static final int V2_FIELD = 2;
     private static final int METHOD_BYTES_MAX = 6;
     private static final Set<String> V2_METHODS =
@@ -130,7 +130,7 @@ final class EntryReader {
     }
 
     /** The request's id; 0 if there is none. */
-    long requestId() {
+    public long requestId() {
         return requestId;
     }
 
@@ -147,6 +147,16 @@ final class EntryReader {
     /** The field number of the request; 0 if the entry contains none. */
     int requestField() {
         return requestField;
+    }
+
+    /** Reads an entry, and returns whether it is a simple write, which is then in {@code write}. */
+    public boolean readSimpleWrite(byte[] array, int offset, int length, SimpleWrite write) {
+        try {
+            read(array, offset, length);
+            return tryReadInto(write);
+        } catch (InvalidProtocolBufferException _) {
+            return false;
+        }
     }
 
     /** Reads the request into {@code write} without copying it. Returns whether it is simple. */

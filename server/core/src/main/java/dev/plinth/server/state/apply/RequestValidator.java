@@ -93,7 +93,7 @@ public final class RequestValidator {
      * Whether the key begins with {@link #QUOTA_KEY_PREFIX}. The value of such a key sets the quota
      * of a key prefix.
      */
-    private static boolean isQuotaKey(byte[] array, int start, int end) {
+    static boolean isQuotaKey(byte[] array, int start, int end) {
         int prefixEnd = Math.min(end, start + QUOTA_KEY_PREFIX.length);
         return Arrays.equals(array, start, prefixEnd, QUOTA_KEY_PREFIX, 0, QUOTA_KEY_PREFIX.length);
     }
@@ -105,8 +105,7 @@ public final class RequestValidator {
     }
 
     /**
-     * Checks a put. It is not called for a simple put, which asks {@link
-     * #acceptsAnyPutOf} instead.
+     * Checks a put. It is not called for a simple put, which asks {@link #acceptsAnyPutOf} instead.
      */
     public void check(PutRequest request) throws RefusedException {
         byte[] key = request.getKey().toByteArray();

@@ -19,6 +19,9 @@ import java.util.Arrays;
  *       nothing, or gets the key.
  * </ul>
  *
+ * <p>No write of a key that sets a prefix's quota is simple. So a simple write concerns one pair,
+ * and a socket's thread may apply it.
+ *
  * <p>A simple write reaches the log without the checks of {@link RequestValidator}, and {@link
  * Applier} executes its put without {@link TxnExecutor}. So this class accepts only requests that
  * the validator would accept, and only in exactly the encoding that protobuf writes, which means
@@ -86,7 +89,7 @@ public final class SimpleWrite {
         valueEnd = end;
         lease = 0;
         isPut = false;
-        return keyStart >= 0;
+        return keyStart >= 0 && !RequestValidator.isQuotaKey(array, keyStart, keyEnd);
     }
 
     /** The compare has no field for its result, which means that it tests for equality. */
@@ -149,7 +152,7 @@ public final class SimpleWrite {
     }
 
     /** A copy of the key, from the array that was read. */
-    byte[] key(byte[] array) {
+    public byte[] key(byte[] array) {
         return Arrays.copyOfRange(array, keyStart, keyEnd);
     }
 
