@@ -3,9 +3,6 @@ package dev.plinth.tools.diagnostics;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import com.google.protobuf.StringValue;
-import dev.plinth.api.etcdserverpb.ClusterGrpc;
-import dev.plinth.api.etcdserverpb.Member;
-import dev.plinth.api.etcdserverpb.MemberListRequest;
 import dev.plinth.api.etcdserverpb.StatusResponse;
 import dev.plinth.cli.Console;
 import dev.plinth.cli.ParsedFlags;
@@ -445,7 +442,7 @@ public final class BackupControl {
                     // The caller needs a new client, because the try block closes this one.
                     return EtcdClient.connect(endpointSettings);
                 }
-                clientUrls(client, leader).stream()
+                MemberRequests.clientUrls(client, flags, leader).stream()
                         .filter(url -> !endpoints.contains(url))
                         .toList()
                         .forEach(endpoints::add);
@@ -486,19 +483,5 @@ public final class BackupControl {
         } catch (RefusedException e) {
             throw CallFailure.local(String.valueOf(e.getMessage()));
         }
-    }
-
-    private List<String> clientUrls(EtcdClient client, long memberId) throws CallFailure {
-        return client
-                .call(
-                        ClusterGrpc.getMemberListMethod(),
-                        MemberListRequest.getDefaultInstance(),
-                        MemberRequests.deadline(flags, /* moreMillis= */ 0))
-                .getMembersList()
-                .stream()
-                .filter(member -> member.getID() == memberId)
-                .map(Member::getClientURLsList)
-                .flatMap(List::stream)
-                .toList();
     }
 }

@@ -107,12 +107,29 @@ public final class LocalConsole {
 
         @Override
         public byte[] page(String pathAndQuery) throws IOException {
-            ClientSettings settings = client.settings();
+            return read(client.settings().endpoints().getFirst(), pathAndQuery);
+        }
+
+        @Override
+        public byte[] metricsOf(long memberId) throws IOException {
+            IOException failure = new IOException("no member with this ID has a client URL");
+            try {
+                for (String url : MemberRequests.clientUrls(client, flags, memberId)) {
+                    try {
+                        return read(url, "/metrics");
+                    } catch (IOException e) {
+                        failure = e;
+                    }
+                }
+            } catch (CallFailure e) {
+                throw new IOException(e.text(), e);
+            }
+            throw failure;
+        }
+
+        private byte[] read(String endpoint, String pathAndQuery) throws IOException {
             return HttpPageReader.read(
-                    settings.endpoints().getFirst(),
-                    pathAndQuery,
-                    settings,
-                    MemberRequests.timeoutMillis(flags));
+                    endpoint, pathAndQuery, client.settings(), MemberRequests.timeoutMillis(flags));
         }
     }
 }

@@ -3,6 +3,7 @@ package dev.plinth.tools.diagnostics;
 import com.google.gson.JsonParseException;
 import com.google.protobuf.StringValue;
 import dev.plinth.api.etcdserverpb.MaintenanceGrpc;
+import dev.plinth.api.etcdserverpb.Member;
 import dev.plinth.api.etcdserverpb.StatusRequest;
 import dev.plinth.api.etcdserverpb.StatusResponse;
 import dev.plinth.cli.CommandFailure;
@@ -78,6 +79,16 @@ public final class MemberRequests {
                 MaintenanceGrpc.getStatusMethod(),
                 StatusRequest.getDefaultInstance(),
                 deadline(flags, /* moreMillis= */ 0));
+    }
+
+    /** Empty if there is no such member, or if it has never started. */
+    static List<String> clientUrls(EtcdClient client, ParsedFlags flags, long memberId)
+            throws CallFailure {
+        return EndpointFindings.fetchMembers(client, flags).stream()
+                .filter(member -> member.getID() == memberId)
+                .map(Member::getClientURLsList)
+                .flatMap(List::stream)
+                .toList();
     }
 
     /** The value of {@code --keyspace}; empty for the main store. */

@@ -183,6 +183,21 @@ class InsightIT {
             assertThat(send(http, page.resolve("/metrics"), key, null))
                     .startsWith("200 ")
                     .contains("etcd_server_has_leader 1");
+            List<String> ids =
+                    Ctl.run(root, "member", "list")
+                            .out()
+                            .lines()
+                            .map(line -> line.substring(0, line.indexOf(',')))
+                            .toList();
+            assertThat(ids).hasSize(3);
+            for (String id : ids) {
+                URI metrics = page.resolve("/members/" + id + "/metrics");
+                assertThat(send(http, metrics, "", null)).startsWith("403 ");
+                assertThat(send(http, metrics, key, null))
+                        .contains("etcd_server_id{server_id=\"" + id + "\"} 1");
+            }
+            assertThat(send(http, page.resolve("/members/1/metrics"), key, null))
+                    .startsWith("502 ");
             assertThat(send(http, page.resolve("/v3/kv/put"), key, "{\"key\":\"aw==\"}"))
                     .startsWith("404 ");
         } finally {

@@ -27,6 +27,8 @@ import java.security.MessageDigest;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Executor;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,6 +48,13 @@ public final class ConsoleRelay implements DispatchedHttp {
 
         /** Returns the body of a page, such as {@code /metrics}, whatever its HTTP status is. */
         byte[] page(String pathAndQuery) throws IOException;
+
+        /** Returns the page {@code /metrics} of another member of the same cluster. */
+        byte[] metricsOf(long memberId) throws IOException;
+    }
+
+    private interface Page {
+        byte[] read() throws IOException;
     }
 
     /**
@@ -67,6 +76,9 @@ public final class ConsoleRelay implements DispatchedHttp {
 
     private static final Set<String> ALLOWED_PAGES =
             Set.of("/metrics", "/readyz?verbose", "/livez?verbose", "/livez/disk_stall?verbose");
+
+    private static final Pattern MEMBER_METRICS =
+            Pattern.compile("/members/([0-9a-f]{1,16})/metrics");
 
     private static final String JSON = "application/json";
     private static final int BODY_BYTES_MAX = 4 << 20;
@@ -99,6 +111,7 @@ public final class ConsoleRelay implements DispatchedHttp {
         if (files.handle(request.method(), uri, response)) {
             return HttpConnection.IgnoredBody.INSTANCE;
         }
+        Matcher metrics = MEMBER_METRICS.matcher(uri);
         response.header("Cache-Control", "no-store");
         response.header("X-Content-Type-Options", "nosniff");
         if (!MessageDigest.isEqual(
@@ -112,16 +125,19 @@ public final class ConsoleRelay implements DispatchedHttp {
                     HttpGateway.asMessageMethod(Objects.requireNonNull(GatewayRoutes.method(uri))),
                     response);
         } else if (request.method().equals(HttpMethod.GET) && ALLOWED_PAGES.contains(uri)) {
-            background.execute(() -> relayPage(uri, response));
+            background.execute(() -> relayPage(() -> member.page(uri), response));
+        } else if (request.method().equals(HttpMethod.GET) && metrics.matches()) {
+            long id = Long.parseUnsignedLong(metrics.group(1), 16);
+            background.execute(() -> relayPage(() -> member.metricsOf(id), response));
         } else {
             HttpConnection.refuse(response, HttpResponseStatus.NOT_FOUND, "404 page not found\n");
         }
         return HttpConnection.IgnoredBody.INSTANCE;
     }
 
-    private void relayPage(String uri, HttpResponder response) {
+    private static void relayPage(Page page, HttpResponder response) {
         try {
-            response.respond(HttpResponseStatus.OK, HttpResponder.TEXT, member.page(uri));
+            response.respond(HttpResponseStatus.OK, HttpResponder.TEXT, page.read());
         } catch (IOException e) {
             response.respond(
                     HttpResponseStatus.BAD_GATEWAY,

@@ -30,6 +30,7 @@ public final class WebConsole implements HttpPages {
             List.of(
                     "console",
                     "calls",
+                    "disks",
                     "insight",
                     "keys",
                     "leases",

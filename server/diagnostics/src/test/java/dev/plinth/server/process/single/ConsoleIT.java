@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.Gson;
 import com.google.gson.JsonElement;
+import dev.plinth.server.config.Build;
 import dev.plinth.server.harness.Http;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.server.process.single.Browser.Asked;
@@ -42,7 +43,11 @@ class ConsoleIT {
                     "GET /livez",
                     "GET /livez/disk_stall");
 
-    private static final String SHOWN = "document.querySelector('#facts dd') !== null";
+    /** The findings come last, and move everything below them. */
+    private static final String SHOWN = "document.getElementById('examined').textContent !== ''";
+
+    private static final String SECTIONS =
+            "[...document.querySelectorAll('section > h2')].map((one) => one.id).join(' ')";
     private static final Path PICTURES = Path.of("target/console");
 
     @TempDir private static Path dir;
@@ -215,6 +220,17 @@ class ConsoleIT {
                 .contains("left of the quota");
         assertThat(browser.text("document.getElementById('space-facts').textContent"))
                 .contains("Quota2.0 GiB");
+    }
+
+    @Test
+    void beginsWithTheStateAndNamesTheRelease() {
+        assertThat(browser.text("document.getElementById('findings').textContent"))
+                .contains("no continuous backup");
+        assertThat(browser.text("document.querySelector('h1').textContent"))
+                .startsWith("Plinth " + Build.OWN.version() + " as etcd ");
+        assertThat(browser.text("document.getElementById('members').textContent"))
+                .contains("sync p99 ≤ ");
+        assertThat(browser.text(SECTIONS)).startsWith("h-alarms h-doctor h-members h-latency ");
     }
 
     @Test

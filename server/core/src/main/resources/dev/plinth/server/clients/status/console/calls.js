@@ -13,6 +13,9 @@ addEventListener('hashchange', () => location.reload());
 const key = sessionStorage.getItem('key');
 const keyHeader = key ? { 'Plinth-Console-Key': key } : {};
 
+/** Whether plinth ctl console serves this page. Unlike a member, it also reads the other members' metrics. */
+export const isRelayed = Boolean(key);
+
 export class Refused extends Error {
   constructor(message, code) {
     super(message);

@@ -1,14 +1,14 @@
 // What the member says of itself, asked again every other second while the page is looked at.
 import { call, logIn, logOut, page, wantsLogin } from './calls.js';
+import { askOthers, diskState, diskStateOfOther, STUTTER_SHARE } from './disks.js';
+import { examine } from './insight.js';
 import { histogram, labelValues, observations, parseMetrics, quantile, series, total } from './metrics.js';
 import { nameText } from './values.js';
 import { byId, bytes, duration, element, facts, grouped, hexId, number, short, table } from './view.js';
-import './insight.js';
 import './keys.js';
 import './leases.js';
 
 const REFRESH_MILLIS = 2000;
-const STUTTER_SHARE = 0.1;
 
 function chart(title, buckets) {
   const count = observations(buckets);
@@ -149,9 +149,10 @@ function showMembers(members, status, metrics) {
     const index = stored.get(hexId(member.ID));
     return index === undefined ? '–' : grouped(Math.max(0, Number(status.raftIndex || 0) - index));
   };
-  table(byId('members'), ['Name', short('Id'), short('Role'), short('State'),
+  table(byId('members'), ['Name', short('Id'), short('Role'), short('State'), 'Disk',
     ...(leads ? [number('Entries behind')] : []), 'Clients', 'Peers'],
   members.map((member) => [nameText(member.name || '–'), hexId(member.ID), roleOf(member, status.leader), state(member),
+    member.ID === own ? diskState(metrics) : diskStateOfOther(member.ID),
     ...(leads ? [behind(member)] : []), addresses(member.clientURLs || []), (member.peerURLs || []).join(' ')]));
   byId('members-note').textContent = leads || members.length < 2 ? ''
     : 'How far each member’s log reaches is known to the leader: see its console.';
@@ -161,6 +162,7 @@ function showMember(status, metrics, checks) {
   const applied = BigInt(status.raftAppliedIndex || 0), index = BigInt(status.raftIndex || 0);
   facts(byId('facts'), [
     ['Id', hexId(status.header.member_id)],
+    ['Version of etcd', status.version],
     ['Cluster', hexId(status.header.cluster_id)],
     ['Role', status.leader === status.header.member_id ? 'leader' : status.isLearner ? 'learner' : 'follower'],
     ['Raft term', grouped(status.raftTerm || 0)],
@@ -197,6 +199,15 @@ function verdict(text, isGood) {
   byId('verdict').className = isGood ? 'good' : 'bad';
 }
 
+let examinedState = '';
+
+/** Each examination is a line in the audit log, so the page repeats it only when the state changes. */
+function examineIfChanged() {
+  const state = [byId('verdict'), byId('alarms'), byId('session-user')].map((one) => one.textContent).join();
+  if (state !== examinedState) examine();
+  examinedState = state;
+}
+
 async function refresh() {
   try {
     const [status, members, metricsText, ready, live, disk] = await Promise.all([
@@ -205,7 +216,7 @@ async function refresh() {
       page('/livez/disk_stall?verbose')]);
     const metrics = parseMetrics(metricsText);
     const checks = [...new Set((ready + live + disk).split('\n'))].filter((line) => line.startsWith('['));
-    byId('version').textContent = status.version;
+    askOthers(members.members || [], status.header.member_id);
     showMembers(members.members || [], status, metrics);
     showMember(status, metrics, checks);
     showSpace(status, metrics);
@@ -222,6 +233,7 @@ async function refresh() {
     else verdict('Healthy', true);
     byId('login').hidden = true;
     document.querySelector('main').hidden = false;
+    examineIfChanged();
   } catch (failure) {
     const isRefused = wantsLogin(failure);
     if (isRefused) byId('session').hidden = document.querySelector('main').hidden = true;

@@ -25,18 +25,22 @@ function tell(output, text, isBad) {
 
 const reason = (failure) => (failure.code === 12 ? 'This needs a member that runs Plinth.' : failure.message);
 
-byId('examine').onclick = async () => {
+/** Shows the member's findings, and its release: the status names only a version of etcd. */
+export async function examine() {
   try {
-    const { findings } = await call('/v3/plinth/doctor');
+    const { findings, version } = await call('/v3/plinth/doctor');
+    byId('version').textContent = version.replace(/^Plinth /, '');
     const faults = findings.filter((one) => one.level !== 'OK');
     table(byId('findings'), [short('Level'), short('Topic'), 'Finding', 'Remedy'], faults.map((one) => [
       element('span', one.level.toLowerCase(), one.level === 'NOTE' ? 'soft' : 'bad'), one.topic, one.text, one.remedy]));
-    tell('examined', `In order: ${findings.filter((one) => one.level === 'OK').map((one) => one.topic).join(', ') || 'nothing'}`);
+    tell('examined', `In order at ${new Date().toLocaleTimeString()}: ${findings.filter((one) => one.level === 'OK').map((one) => one.topic).join(', ') || 'nothing'}`);
   } catch (failure) {
     byId('findings').replaceChildren();
     tell('examined', reason(failure), true);
   }
-};
+}
+
+byId('examine').onclick = examine;
 
 byId('du').onsubmit = async (event) => {
   event.preventDefault();
