@@ -22,13 +22,20 @@ final class TenantCallQuota implements CallQuota {
 
     private final AtomicLong usedBytes = new AtomicLong();
     private final AtomicLong anonymousBytes = new AtomicLong();
-    private final ReservedCapacity forLogins = new ReservedCapacity(this::anonymousBytesMax);
+    private final ReservedCapacity forLogins;
     private final MemoryQuota quota;
     private final ReservedCapacity reservedCapacity;
 
     TenantCallQuota(MemoryQuota quota) {
-        this.quota = quota.setUsageSource(usedBytes::get);
-        this.reservedCapacity = new ReservedCapacity(() -> quota.limitBytes() / RESERVE_DIVISOR);
+        this.quota = quota;
+        this.forLogins = new ReservedCapacity(this::anonymousBytesMax, quota::refresh);
+        this.reservedCapacity =
+                new ReservedCapacity(() -> quota.limitBytes() / RESERVE_DIVISOR, quota::refresh);
+        // The reserves must make the limits of other keyspaces smaller. Clients without a login
+        // can fill those of many keyspaces, which would take more than all quotas together.
+        var _ =
+                quota.setUsageSource(() ->
+                        usedBytes.get() + forLogins.usedBytes() + reservedCapacity.usedBytes());
     }
 
     @Override

@@ -43,6 +43,17 @@ final class TenantCallQuotaTest {
     }
 
     @Test
+    void reservesCountAsMemoryThatOtherKeyspacesCannotGet() {
+        for (boolean isLogin : new boolean[] {false, true}) {
+            var reserve = users.withoutLogin(isLogin).reservedCapacity();
+            var slot = reserve.tryTakeSlot(CALL_BYTES, () -> {});
+            assertThat(memory.usedBytes()).isEqualTo(CALL_BYTES);
+            reserve.release(slot);
+            assertThat(memory.usedBytes()).isZero();
+        }
+    }
+
+    @Test
     void loginsAndHealthChecksDoNotShareTheirReserve() {
         assertThat(anonymous.reservedCapacity()).isSameAs(users.reservedCapacity());
         assertThat(users.withoutLogin(/* isLogin= */ true).reservedCapacity())

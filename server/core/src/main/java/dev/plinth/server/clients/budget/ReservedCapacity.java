@@ -32,14 +32,30 @@ public final class ReservedCapacity {
     }
 
     private final LongSupplier limitBytes;
+    private final Runnable onChange;
 
     // Guarded by this. The oldest slot comes first.
     private final SequencedSet<Slot> provisional = new LinkedHashSet<>();
     private long provisionalBytes;
     private long permanentBytes;
 
+    /** The bytes of all slots. Written with the lock held. */
+    private volatile long usedBytes;
+
     public ReservedCapacity(LongSupplier limitBytes) {
+        this(limitBytes, () -> {});
+    }
+
+    /**
+     * @param onChange runs on any thread after {@link #usedBytes} has changed; must not block
+     */
+    public ReservedCapacity(LongSupplier limitBytes, Runnable onChange) {
         this.limitBytes = limitBytes;
+        this.onChange = onChange;
+    }
+
+    public long usedBytes() {
+        return usedBytes;
     }
 
     /**
@@ -59,11 +75,13 @@ public final class ReservedCapacity {
             }
             while (permanentBytes + provisionalBytes + bytes > limit) {
                 lost.add(provisional.getFirst());
-                release(lost.getLast());
+                free(lost.getLast());
             }
             provisional.add(slot);
             provisionalBytes += bytes;
+            usedBytes = provisionalBytes + permanentBytes;
         }
+        onChange.run();
         lost.forEach(each -> each.onDisplaced.run());
         return slot;
     }
@@ -82,12 +100,18 @@ public final class ReservedCapacity {
     }
 
     /** Frees a slot. Does nothing if a newer call has taken it, or it is free already. */
-    public synchronized void release(Slot slot) {
+    public void release(Slot slot) {
+        free(slot);
+        onChange.run();
+    }
+
+    private synchronized void free(Slot slot) {
         if (provisional.remove(slot)) {
             provisionalBytes -= slot.bytes;
         } else if (slot.isPermanent) {
             slot.isPermanent = false;
             permanentBytes -= slot.bytes;
         }
+        usedBytes = provisionalBytes + permanentBytes;
     }
 }
