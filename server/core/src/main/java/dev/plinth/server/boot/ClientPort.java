@@ -236,7 +236,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                                 addedStreams,
                                 /* methodDecorator= */ UnaryOperator.identity()));
         var _ = store.startTimers();
-        router.setMainStore(store.destination(), context.memory());
+        router.setMainStore(store.destination());
         mainServices.complete(store);
         beforeListening.run();
         listenOnOwnPorts(context.memory());

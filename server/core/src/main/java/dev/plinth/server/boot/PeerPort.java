@@ -320,7 +320,7 @@ final class PeerPort {
                 url.isSecure() ? security.listening() : null,
                 requests,
                 () -> clientSetup.get(),
-                connection -> charges.add(connection, url.isSecure()));
+                connection -> charges.addAccepted(connection, url.isSecure()));
     }
 
     private ListeningSocket bind(ListenUrl url) throws StartException {

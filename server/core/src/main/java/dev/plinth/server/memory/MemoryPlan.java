@@ -8,7 +8,8 @@ package dev.plinth.server.memory;
  *  container = heap + process + network + backup + 2 x index
  *  heap      = own + write buffer + transaction + listing + log + forwarded proposals
  *              + shared + overcommit (+ the pools of keyspaces)
- *  shared    = settings + tokens + leases + watchers + open calls + connections + requests
+ *  shared    = settings + tokens + leases + watchers + open calls + connections
+ *              + their buffers + requests
  * </pre>
  *
  * <p>The <i>log</i> is the raft entries that are kept in memory, and a <i>tenant</i> is a keyspace.
@@ -42,6 +43,9 @@ public record MemoryPlan(long heapBytes, boolean hasKeyspaces) {
 
     /** New connections may take this much of {@link #REQUEST_BYTES_MIN} if nothing else is free. */
     public static final long NEW_CONNECTION_BYTES = 2L << 20;
+
+    /** The same for the buffers of all connections. */
+    public static final long CONNECTION_BUFFER_BYTES_MIN = 1L << 20;
 
     /**
      * An overcommitted byte counts this many times against {@link #unreservedBytes}, because it is

@@ -2,15 +2,17 @@ package dev.plinth.server.http2;
 
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandler;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelPipeline;
-import java.util.ArrayList;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,21 +33,20 @@ public final class ConnectionMemory {
         long bytes;
     }
 
-    /** A wider limit, against which the connections' memory counts too. Must not block. */
+    /** The pool that the connections' memory comes from. Must not block. */
     public interface Account {
-        Account NONE = new Account() {};
-
         /** Reports that the connections hold more, or less if {@code bytes} is negative. */
         default void add(long bytes) {}
 
-        /** Whether connections must be closed although they are within their own limit. */
-        default boolean isOverdrawn() {
-            return false;
-        }
+        /** The most that the connections may hold now. */
+        long limitBytes();
     }
 
-    private final long limitBytes;
     private final Account account;
+
+    /** See {@link #isOverrunBy}. */
+    private final long closingBytesMax;
+
     private final Consumer<Channel> onEvict;
     private final Map<Object, OwnerUsage> owners = new HashMap<>();
     private long heldBytes;
@@ -64,11 +65,15 @@ public final class ConnectionMemory {
      *     loop
      */
     public ConnectionMemory(long limitBytes, Consumer<Channel> onEvict) {
-        this(limitBytes, Account.NONE, onEvict);
+        this(() -> limitBytes, /* closingBytesMax= */ 2 * limitBytes, onEvict);
     }
 
-    public ConnectionMemory(long limitBytes, Account account, Consumer<Channel> onEvict) {
-        this.limitBytes = limitBytes;
+    /**
+     * @param closingBytesMax how much an owner's closed connections may still hold, before each of
+     *     its connections is closed instead of being read
+     */
+    public ConnectionMemory(Account account, long closingBytesMax, Consumer<Channel> onEvict) {
+        this.closingBytesMax = closingBytesMax;
         this.account = account;
         this.onEvict = onEvict;
     }
@@ -84,19 +89,34 @@ public final class ConnectionMemory {
         TlsBacklog tlsBacklog = new TlsBacklog();
         ConnectionMeter meter =
                 new ConnectionMeter(
-                        this,
-                        connection,
-                        owner,
-                        /* areCallsCharged= */ false,
-                        /* countsOnlyHeaders= */ false,
-                        tlsBacklog);
+                        this, connection, () -> owner, /* areCallsCharged= */ false, tlsBacklog);
         connection.pipeline().addFirst(tlsBacklog).addFirst(meter);
     }
 
-    /** Stops counting a connection. Call this before it gets the handlers of its protocol. */
+    /**
+     * Stops counting a connection. Call this before it gets the handlers of its protocol. Another
+     * instance may then {@link #add} it.
+     */
     public void exempt(Channel connection) {
         removeHandler(connection, ConnectionMeter.of(connection));
-        removeHandler(connection, connection.pipeline().get(TlsBacklog.class));
+    }
+
+    /**
+     * Returns a handler that stops counting its connection after the TLS handshake. Add it behind
+     * the TLS handlers.
+     */
+    public static ChannelHandler newHandshakeEnd() {
+        return new ChannelInboundHandlerAdapter() {
+            @Override
+            public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
+                ctx.fireUserEventTriggered(event);
+                if (event instanceof SslHandshakeCompletionEvent end && end.isSuccess()) {
+                    removeHandler(ctx.channel(), ConnectionMeter.of(ctx.channel()));
+                    removeHandler(ctx.channel(), ctx.pipeline().get(TlsBacklog.class));
+                    removeHandler(ctx.channel(), this);
+                }
+            }
+        };
     }
 
     static void removeHandler(Channel connection, @Nullable ChannelHandler handler) {
@@ -117,6 +137,12 @@ public final class ConnectionMemory {
      *     that their streams need not count here
      */
     public void add(Channel connection, Object owner, boolean areCallsCharged) {
+        addWithChangingOwner(connection, () -> owner, areCallsCharged);
+    }
+
+    /** Like {@link #add}, but asks for the owner whenever the connection's memory changes. */
+    public void addWithChangingOwner(
+            Channel connection, Supplier<Object> owner, boolean areCallsCharged) {
         ChannelPipeline pipeline = connection.pipeline();
         removeHandler(connection, ConnectionMeter.of(connection));
         TlsBacklog tlsBacklog = pipeline.get(TlsBacklog.class);
@@ -124,30 +150,7 @@ public final class ConnectionMemory {
             pipeline.addLast(tlsBacklog.newPlaintextHandler());
         }
         pipeline.addFirst(
-                new ConnectionMeter(
-                        this,
-                        connection,
-                        owner,
-                        areCallsCharged,
-                        /* countsOnlyHeaders= */ false,
-                        tlsBacklog));
-    }
-
-    /**
-     * Counts only the headers that a connection holds outside of its calls, until it closes. All
-     * such connections have one owner. Call this before it gets the handlers of its protocol.
-     */
-    public void addForHeaders(Channel connection) {
-        connection
-                .pipeline()
-                .addFirst(
-                        new ConnectionMeter(
-                                this,
-                                connection,
-                                /* owner= */ this,
-                                /* areCallsCharged= */ true,
-                                /* countsOnlyHeaders= */ true,
-                                /* tls= */ null));
+                new ConnectionMeter(this, connection, owner, areCallsCharged, tlsBacklog));
     }
 
     /** The bytes that count against the limit now. */
@@ -160,26 +163,25 @@ public final class ConnectionMemory {
      * limit.
      */
     void update(ConnectionMeter meter, long bytes) {
-        List<ConnectionMeter> victims = List.of();
         synchronized (this) {
             if (closing.containsKey(meter)) {
                 return;
             }
-            setHeldBytes(meter, bytes);
-            if (isOverLimit()) {
-                victims = new ArrayList<>();
-                while (isOverLimit()) {
-                    victims.add(takeNextVictim());
-                }
+            Object owner = meter.owner.get();
+            if (!owner.equals(meter.countedOwner)) {
+                setHeldBytes(meter, 0);
+                meter.countedOwner = owner;
             }
+            setHeldBytes(meter, bytes);
         }
-        for (ConnectionMeter victim : victims) {
-            evict(victim);
-        }
+        trim();
     }
 
-    private boolean isOverLimit() {
-        return heldBytes > limitBytes || (heldBytes > 0 && account.isOverdrawn());
+    /** Closes connections until the total is within the limit, which may have fallen. */
+    void trim() {
+        for (ConnectionMeter victim = takeVictim(); victim != null; victim = takeVictim()) {
+            evict(victim);
+        }
     }
 
     /** Reports a connection to {@link #onEvict}, and closes it abruptly. */
@@ -189,7 +191,7 @@ public final class ConnectionMemory {
     }
 
     private void setHeldBytes(ConnectionMeter meter, long bytes) {
-        OwnerUsage usage = owners.computeIfAbsent(meter.owner, _ -> new OwnerUsage());
+        OwnerUsage usage = owners.computeIfAbsent(meter.countedOwner, _ -> new OwnerUsage());
         Long before =
                 bytes == 0 ? usage.connections.remove(meter) : usage.connections.put(meter, bytes);
         long deltaBytes = bytes - (before == null ? 0 : before);
@@ -197,16 +199,19 @@ public final class ConnectionMemory {
         heldBytes += deltaBytes;
         account.add(deltaBytes);
         if (usage.connections.isEmpty()) {
-            owners.remove(meter.owner);
+            owners.remove(meter.countedOwner);
         }
     }
 
     /**
      * Stops counting the largest connection of the owner that holds the most, and returns it. The
-     * caller must close it.
+     * caller must close it. Returns null if the total is within the limit.
      */
     @SuppressWarnings("NonAtomicVolatileUpdate") // under the lock
-    private ConnectionMeter takeNextVictim() {
+    private synchronized @Nullable ConnectionMeter takeVictim() {
+        if (heldBytes == 0 || heldBytes <= account.limitBytes()) {
+            return null;
+        }
         OwnerUsage largestOwner =
                 Collections.max(owners.values(), Comparator.comparingLong(each -> each.bytes));
         var largest =
@@ -220,22 +225,23 @@ public final class ConnectionMemory {
     }
 
     /**
-     * Whether the owner's connections take memory faster than closing them frees it: its evicted
-     * connections still hold more than twice the limit. This can happen because an event loop reads
-     * from all of its sockets before it frees anything, and the compressed headers of one read can
+     * Whether the connections of this one's owner take memory faster than closing them frees it:
+     * its evicted connections still hold too much. This can happen because an event loop reads from
+     * all of its sockets before it frees anything, and the compressed headers of one read can
      * expand to megabytes.
      */
-    boolean isOverrunBy(Object owner) {
-        if (closingBytes <= 2 * limitBytes) {
+    boolean isOverrunBy(ConnectionMeter meter) {
+        if (closingBytes <= closingBytesMax) {
             return false;
         }
+        Object owner = meter.owner.get();
         synchronized (this) {
             long bytes =
                     closing.entrySet().stream()
-                            .filter(entry -> entry.getKey().owner.equals(owner))
+                            .filter(entry -> entry.getKey().countedOwner.equals(owner))
                             .mapToLong(Map.Entry::getValue)
                             .sum();
-            return bytes > 2 * limitBytes;
+            return bytes > closingBytesMax;
         }
     }
 

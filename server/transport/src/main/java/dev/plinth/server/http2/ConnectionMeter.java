@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,17 +47,19 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
 
     final Channel channel;
 
-    /** Whom the connection belongs to, such as a keyspace. Memory is added up for each owner. */
-    final Object owner;
+    /**
+     * Tells whom the connection belongs to, such as a keyspace. Memory is added up for each owner.
+     */
+    final Supplier<Object> owner;
+
+    /** The owner for which the memory is counted now. Guarded by the lock of {@link #memory}. */
+    Object countedOwner;
 
     /**
      * Whether the memory budget charges the connection's open gRPC calls, so that their streams
      * need not count here.
      */
     final boolean areCallsCharged;
-
-    /** Whether only {@link #includeHeaders} counts, and neither requests nor output. */
-    final boolean countsOnlyHeaders;
 
     private final ConnectionMemory memory;
 
@@ -79,15 +82,14 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
     ConnectionMeter(
             ConnectionMemory memory,
             Channel channel,
-            Object owner,
+            Supplier<Object> owner,
             boolean areCallsCharged,
-            boolean countsOnlyHeaders,
             @Nullable TlsBacklog tls) {
         this.memory = memory;
         this.channel = channel;
         this.owner = owner;
         this.areCallsCharged = areCallsCharged;
-        this.countsOnlyHeaders = countsOnlyHeaders;
+        this.countedOwner = owner.get();
         if (tls != null) {
             handlerBytes.add(tls::heldBytes);
         }
@@ -104,20 +106,8 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
      * @param heldBytes must be cheap
      */
     public static void include(Channel connection, LongSupplier heldBytes) {
-        include(connection, heldBytes, /* isOnlyHeaders= */ false);
-    }
-
-    /**
-     * Like {@link #include}, for a connection of which {@linkplain ConnectionMemory#addForHeaders
-     * only the headers} are counted. A handler calls both methods, and at most one has an effect.
-     */
-    public static void includeHeaders(Channel connection, LongSupplier headerBytes) {
-        include(connection, headerBytes, /* isOnlyHeaders= */ true);
-    }
-
-    private static void include(Channel connection, LongSupplier heldBytes, boolean isOnlyHeaders) {
         ConnectionMeter meter = of(connection);
-        if (meter != null && meter.countsOnlyHeaders == isOnlyHeaders) {
+        if (meter != null) {
             meter.handlerBytes.add(heldBytes);
             // Count soon without waiting for a read. The new handler may get buffered data, which
             // has already passed this meter.
@@ -132,7 +122,7 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
     public static void includeUntilSent(ChannelFuture sent, int responseBytes) {
         int excessBytes = responseBytes - OUTPUT_BYTES_MAX;
         ConnectionMeter meter = excessBytes > 0 && !sent.isDone() ? of(sent.channel()) : null;
-        if (meter != null && !meter.countsOnlyHeaders) {
+        if (meter != null) {
             meter.longResponseBytes += excessBytes;
             var _ = sent.addListener(_ -> meter.longResponseBytes -= excessBytes);
             meter.count();
@@ -141,7 +131,7 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
 
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) {
-        if (!isEvicted && memory.isOverrunBy(owner)) {
+        if (!isEvicted && memory.isOverrunBy(this)) {
             memory.evict(this);
         }
         if (isEvicted) {
@@ -164,8 +154,7 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
     @Override
     public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise) {
         boolean isWasteful =
-                !countsOnlyHeaders
-                        && message instanceof ByteBuf bytes
+                message instanceof ByteBuf bytes
                         && bytes.capacity() > BUFFER_OVERHEAD_BYTES + 2L * bytes.readableBytes();
         var _ =
                 ctx.write(
@@ -209,7 +198,7 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
         }
         long bytes = longResponseBytes;
         ChannelOutboundBuffer output = output();
-        if (!countsOnlyHeaders && output != null && !output.isEmpty()) {
+        if (output != null && !output.isEmpty()) {
             bytes += Math.min(output.totalPendingWriteBytes(), OUTPUT_BYTES_MAX);
             bytes += (long) BUFFER_OVERHEAD_BYTES * output.size();
         }
@@ -232,6 +221,7 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
     private void recount() {
         isRecountScheduled = false;
         count();
+        memory.trim();
     }
 
     boolean isEvicted() {

@@ -363,12 +363,8 @@ final class Http2FrameReader {
 
     /** The memory of incomplete frames and header blocks. */
     int heldBytes() {
-        return (partialFrame == null ? 0 : partialFrame.capacity()) + heldHeaderBytes();
-    }
-
-    /** The memory of an incomplete header block. */
-    int heldHeaderBytes() {
-        return partialBlock == null ? 0 : partialBlock.capacity();
+        return (partialFrame == null ? 0 : partialFrame.capacity())
+                + (partialBlock == null ? 0 : partialBlock.capacity());
     }
 
     /** Releases what is left of incomplete frames. */

@@ -137,7 +137,6 @@ final class ServerConnection implements Http2FrameReader.Listener {
                         this::closeAbruptly);
         this.meter = ConnectionMeter.of(ctx.channel());
         ConnectionMeter.include(ctx.channel(), () -> streamMemoryBytes + in.heldBytes());
-        ConnectionMeter.includeHeaders(ctx.channel(), in::heldHeaderBytes);
         out.settings(streamsMax, streamWindowBytes, RequestHead.BYTES_MAX);
         out.windowUpdate(
                 /* streamId= */ 0,
@@ -240,7 +239,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
 
     /** Counts a stream's unsent response toward the {@link ConnectionMemory}. */
     void countUnsentResponse(ServerStream stream) {
-        if (meter != null && !meter.countsOnlyHeaders && !stream.isClosed) {
+        if (meter != null && !stream.isClosed) {
             setUnchargedBytes(
                     stream, Math.toIntExact(stream.unchargedBytes + stream.queuedBytes()));
             // Count at once, because the rest of this read may contain a thousand more requests.

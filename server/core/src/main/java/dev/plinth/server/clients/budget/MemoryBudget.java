@@ -114,6 +114,7 @@ public final class MemoryBudget {
     private final AtomicLong watcherBytes = new AtomicLong();
     private final OpenCallMemory openCalls = new OpenCallMemory(this);
     private final ConnectionPool connections = new ConnectionPool(this);
+    private final ConnectionBuffers buffers;
     private final AtomicLong unreservedBytes = new AtomicLong();
     private final Map<Use, Counts> counts = new EnumMap<>(Use.class);
     private final AtomicBoolean isCheckScheduled = new AtomicBoolean();
@@ -198,6 +199,7 @@ public final class MemoryBudget {
                 quotas.of(Kind.SHARED)
                         .setTotalSource(() -> sharedBytes)
                         .setUsageSource(() -> heldBytes() + lastingBytes());
+        buffers = new ConnectionBuffers(this, sharedBytes);
     }
 
     /** The bytes that calls have taken from both pools. */
@@ -235,7 +237,7 @@ public final class MemoryBudget {
         return leaseBytes.getAsLong()
                 + watcherBytes.get()
                 + openCalls.usedBytes()
-                + openCalls.headerBytes()
+                + buffers.usedBytes()
                 + connections.usedBytes()
                 + settingAndTokenBytes.getAsLong();
     }
@@ -381,7 +383,8 @@ public final class MemoryBudget {
         long bytesMin =
                 keptBytes
                         - Math.min(openCalls.usedBytes(), keptBytes / 2)
-                        - Math.min(connections.usedBytes(), keptBytes / 4);
+                        - Math.min(connections.usedBytes(), keptBytes / 4)
+                        - Math.min(buffers.usedBytes(), keptBytes / 8);
         return Math.min(Math.max(sharedBytes - lastingBytes(), bytesMin), requestBytes);
     }
 
@@ -568,6 +571,11 @@ public final class MemoryBudget {
     /** The memory of the process's connections, except for those that keyspaces charge. */
     public ConnectionPool connections() {
         return connections;
+    }
+
+    /** What the connections of {@link #connections} hold outside of their calls. */
+    public ConnectionBuffers buffers() {
+        return buffers;
     }
 
     /**

@@ -30,9 +30,6 @@ public final class OpenCallMemory {
     /** Health checks, and logins, each have this fraction of the room when others are refused. */
     private static final int EXEMPT_DIVISOR = 64;
 
-    /** The long headers that connections hold outside of calls get this fraction of the room. */
-    private static final int HEADER_DIVISOR = 8;
-
     private static final long STEP_BYTES = STEP_CALLS * USUAL_BYTES;
     private static final int STRIPES = 16;
 
@@ -58,7 +55,6 @@ public final class OpenCallMemory {
     private final MemoryBudget memory;
     private final AtomicLong usedBytes = new AtomicLong();
     private final AtomicLong anonymousBytes = new AtomicLong();
-    private final AtomicLong headerBytes = new AtomicLong();
     private final AtomicIntegerArray usualCalls = new AtomicIntegerArray(STRIPES * INTS_PER_STRIPE);
     private final Stripe[] stripes =
             IntStream.range(0, STRIPES).mapToObj(Stripe::new).toArray(Stripe[]::new);
@@ -74,33 +70,6 @@ public final class OpenCallMemory {
 
     long usedBytes() {
         return usedBytes.get();
-    }
-
-    /** The long headers that connections hold outside of their calls. */
-    long headerBytes() {
-        return headerBytes.get();
-    }
-
-    public long headerBytesMax() {
-        return memory.lastingBytesMax() / HEADER_DIVISOR;
-    }
-
-    /** Adds to {@link #headerBytes}. They are in memory already, so this never fails. */
-    public void addHeaders(long bytes) {
-        if (bytes != 0) {
-            headerBytes.addAndGet(bytes);
-            memory.addCharged(Use.CALLS, bytes);
-        }
-    }
-
-    /** If this is false, connections with long headers must be closed. */
-    public boolean hasRoomForHeaders() {
-        return headerBytes.get() <= headerBytesMax() && memory.roomForWatchers() >= 0;
-    }
-
-    /** Counts a connection that was closed because of its headers as a refusal. */
-    public void countClosedConnection() {
-        memory.countRefusal(Use.CALLS);
     }
 
     /** Whether so many calls are open that those without a login must be told apart. */

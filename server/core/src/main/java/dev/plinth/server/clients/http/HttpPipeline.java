@@ -41,7 +41,6 @@ final class HttpPipeline {
         // The bytes that these handlers buffer count toward the connection's memory.
         ConnectionMeter.include(
                 pipeline.channel(), () -> decoder.heldBytes() + connection.queuedBytes());
-        ConnectionMeter.includeHeaders(pipeline.channel(), decoder::heldHeaderBytes);
         pipeline.addLast(deadline, new BareLineFeeds(), decoder, connection);
     }
 

@@ -48,11 +48,6 @@ final class MeteredRequestDecoder extends HttpRequestDecoder {
         return largestHeadBytes + internalBuffer().capacity();
     }
 
-    /** The same without a body's bytes, which the decoder passes on as soon as they arrive. */
-    long heldHeaderBytes() {
-        return largestHeadBytes + actualReadableBytes();
-    }
-
     /** Counts a header. Netty calls this once for each of them. */
     @Override
     protected AsciiString splitHeaderName(byte[] line, int start, int length) {

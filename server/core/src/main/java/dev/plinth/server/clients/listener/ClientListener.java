@@ -23,7 +23,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -67,23 +66,9 @@ public final class ClientListener implements AutoCloseable {
             @Nullable ServerTls tls,
             @Nullable NonGrpcHandlers nonGrpcHandlers)
             throws IOException {
-        Destination destination = new Destination(methods, nonGrpcHandlers);
-        HeaderLimit headerLimit = new HeaderLimit(options.memory());
-        ConnectionCharges charges =
-                new ConnectionCharges(options.memory(), ConnectionPool.Port.CLIENTS);
         Router router =
-                new Router() {
-                    @Override
-                    public void accepted(Channel connection, boolean hasTls) {
-                        charges.add(connection, hasTls);
-                    }
-
-                    @Override
-                    public void route(Channel connection, Consumer<Destination> serve) {
-                        headerLimit.applyTo(connection);
-                        serve.accept(destination);
-                    }
-                };
+                new ConnectionCharges(options.memory(), ConnectionPool.Port.CLIENTS)
+                        .routerTo(new Destination(methods, nonGrpcHandlers));
         return start(transport.bind(address), options, router, tls, nonGrpcHandlers != null);
     }
 

@@ -1,5 +1,6 @@
 package dev.plinth.server.clients.listener;
 
+import dev.plinth.server.clients.budget.ConnectionBuffers;
 import dev.plinth.server.clients.budget.ConnectionPool;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.http2.ConnectionActivity;
@@ -12,17 +13,22 @@ import io.netty.util.AttributeKey;
 import java.time.InstantSource;
 import java.util.function.Consumer;
 
-/** Charges the connections of one kind of port to the {@link ConnectionPool}. Thread-safe. */
+/**
+ * Charges the connections of one kind of port to the {@link ConnectionPool}, and what they hold to
+ * the {@link ConnectionBuffers}. Thread-safe.
+ */
 public final class ConnectionCharges {
     private static final AttributeKey<ConnectionPool.Entry> ENTRY =
             AttributeKey.valueOf(ConnectionCharges.class, "entry");
 
     private final ConnectionPool pool;
+    private final ConnectionBuffers buffers;
     private final ConnectionPool.Port port;
     private final LogRateLimiter warnings = new LogRateLimiter(InstantSource.system());
 
     public ConnectionCharges(MemoryBudget memory, ConnectionPool.Port port) {
         this.pool = memory.connections();
+        this.buffers = memory.buffers();
         this.port = port;
     }
 
@@ -40,6 +46,19 @@ public final class ConnectionCharges {
         }
     }
 
+    /** Charges a connection that was just accepted, and its handshake. Only on its event loop. */
+    public void addAccepted(Channel connection, boolean hasTls) {
+        if (hasTls) {
+            buffers.addHandshake(connection, port);
+        }
+        add(connection, hasTls);
+    }
+
+    /** Charges a connection's buffers. Call this before it gets the handlers of its protocol. */
+    void addBuffers(Channel connection) {
+        buffers.add(connection, port);
+    }
+
     /** Ends the charge of a connection for which another pool has room. */
     static void remove(Channel connection) {
         ConnectionPool.Entry entry = connection.attr(ENTRY).getAndSet(null);
@@ -53,11 +72,12 @@ public final class ConnectionCharges {
         return new Router() {
             @Override
             public void accepted(Channel connection, boolean hasTls) {
-                add(connection, hasTls);
+                addAccepted(connection, hasTls);
             }
 
             @Override
             public void route(Channel connection, Consumer<Destination> serve) {
+                addBuffers(connection);
                 serve.accept(destination);
             }
         };

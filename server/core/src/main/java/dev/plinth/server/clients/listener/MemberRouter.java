@@ -1,6 +1,5 @@
 package dev.plinth.server.clients.listener;
 
-import dev.plinth.server.clients.budget.MemoryBudget;
 import io.netty.channel.Channel;
 import io.netty.handler.ssl.SslHandler;
 import java.util.HashSet;
@@ -19,7 +18,6 @@ public final class MemberRouter implements Router {
     private final Set<Channel> mainConnections = new HashSet<>();
     private final ConnectionCharges charges;
     private volatile @Nullable Destination mainStore;
-    private volatile @Nullable HeaderLimit headerLimit;
     private volatile @Nullable Router delegate;
 
     /**
@@ -34,8 +32,7 @@ public final class MemberRouter implements Router {
      * Sets the main store's destination. Call this before the ports are opened, or before a
      * delegate chooses that store.
      */
-    public void setMainStore(Destination store, MemoryBudget memory) {
-        headerLimit = new HeaderLimit(memory);
+    public void setMainStore(Destination store) {
         mainStore = store;
     }
 
@@ -57,7 +54,7 @@ public final class MemberRouter implements Router {
     public void accepted(Channel connection, boolean hasTls) {
         Router next = delegate;
         if (next == null) {
-            charges.add(connection, hasTls);
+            charges.addAccepted(connection, hasTls);
         } else {
             next.accepted(connection, hasTls);
         }
@@ -73,7 +70,7 @@ public final class MemberRouter implements Router {
             }
         }
         if (next == null) {
-            limitHeaders(connection);
+            charges.addBuffers(connection);
             serve.accept(Objects.requireNonNull(mainStore));
             return;
         }
@@ -82,7 +79,7 @@ public final class MemberRouter implements Router {
                 chosen -> {
                     if (chosen.equals(mainStore)) {
                         remember(connection);
-                        limitHeaders(connection);
+                        charges.addBuffers(connection);
                         charges.add(
                                 connection,
                                 /* hasTls= */ connection.pipeline().get(SslHandler.class) != null);
@@ -91,10 +88,6 @@ public final class MemberRouter implements Router {
                     }
                     serve.accept(chosen);
                 });
-    }
-
-    private void limitHeaders(Channel connection) {
-        Objects.requireNonNull(headerLimit).applyTo(connection);
     }
 
     private synchronized void remember(Channel connection) {

@@ -97,6 +97,47 @@ class IdleClientsIT {
         }
     }
 
+    @Test
+    void connectionsThatEachHoldMuchShareOneLimit() throws Exception {
+        int tls = LoopbackPorts.free();
+        int peers = LoopbackPorts.free();
+        try (SmallServer server =
+                new SmallServer(
+                        Kind.MAIN_STORE,
+                        folder,
+                        "--listen-metrics-urls=https://127.0.0.1:" + tls,
+                        "--auto-tls",
+                        "--listen-peer-urls=https://127.0.0.1:" + peers,
+                        "--peer-auto-tls")) {
+            server.setUp();
+            flood(server, server.port(), requestsBehindAWatch(server.token()));
+            server.awaitLine("unread data take too much memory");
+            flood(server, tls, mostOfALongClientHello());
+            flood(server, peers, mostOfALongClientHello());
+        }
+    }
+
+    /** A watch never ends, so the requests after it stay in the server's queue. */
+    private static byte[] requestsBehindAWatch(String token) {
+        String body = "{\"create_request\":{\"key\":\"YQ==\"}}";
+        String watch =
+                "POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nAuthorization: %s\r\n"
+                                .formatted(token)
+                        + "Content-Length: %d\r\n\r\n%s".formatted(body.length(), body);
+        return (watch + "GET / HTTP/1.1\r\n\r\n".repeat(2000)).getBytes(ISO_8859_1);
+    }
+
+    /** Four full TLS records of a message that announces 65,000 bytes. */
+    private static byte[] mostOfALongClientHello() {
+        int recordBytes = 16_000;
+        ByteBuffer records = ByteBuffer.allocate(4 * (5 + recordBytes));
+        while (records.hasRemaining()) {
+            records.put(new byte[] {22, 3, 1}).putShort((short) recordBytes);
+            records.put(new byte[recordBytes]);
+        }
+        return records.putInt(5, 1 << 24 | 65_000).putShort(9, (short) 0x0303).array();
+    }
+
     @ParameterizedTest
     @EnumSource(names = {"MAIN_STORE", "KEYSPACE"})
     void streamsWithoutALoginLeaveRoomForUsers(Kind kind) throws Exception {
@@ -161,7 +202,12 @@ class IdleClientsIT {
                         SocketChannel.open(
                                 new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
                 all.add(socket);
-                socket.write(ByteBuffer.wrap(bytes));
+                try {
+                    socket.write(ByteBuffer.wrap(bytes));
+                } catch (IOException _) {
+                    // The server has closed this connection already.
+                    continue;
+                }
                 socket.configureBlocking(false).register(selector, SelectionKey.OP_READ);
             }
             long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);

@@ -135,6 +135,10 @@ final class SmallServer implements AutoCloseable {
                 /* needsLogin= */ !isLoggedIn && kind != Kind.PROXY);
     }
 
+    String token() {
+        return token;
+    }
+
     /** The connection of the ordinary client. */
     Channel root() {
         return root;

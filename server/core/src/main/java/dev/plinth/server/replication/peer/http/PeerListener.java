@@ -1,5 +1,6 @@
 package dev.plinth.server.replication.peer.http;
 
+import dev.plinth.server.http2.ConnectionMemory;
 import dev.plinth.server.outbound.TcpKeepAlive;
 import dev.plinth.server.sockets.ListeningSocket;
 import dev.plinth.server.threads.FairRecvAllocator;
@@ -122,6 +123,7 @@ public final class PeerListener implements AutoCloseable {
                     .addLast(new IdleStateHandler(readTimeoutNanos, 0, 0, TimeUnit.NANOSECONDS));
             if (tls != null) {
                 tls.addTlsHandlers(connection);
+                connection.pipeline().addLast(ConnectionMemory.newHandshakeEnd());
             }
             connection
                     .pipeline()
