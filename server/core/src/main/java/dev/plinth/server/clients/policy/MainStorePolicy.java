@@ -3,8 +3,11 @@ package dev.plinth.server.clients.policy;
 import com.google.protobuf.MessageLite;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.mvcc.quota.NamespaceQuotas;
+import dev.plinth.server.clients.budget.ConnectionBacklog;
 import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.local.LocalCall;
 import dev.plinth.server.memory.MemoryPlan;
+import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.result.RefusedException;
@@ -12,7 +15,7 @@ import dev.plinth.server.state.result.RefusedException;
 /**
  * The main store's limits for what stays in the heap: its settings and its simple tokens. They only
  * keep the member alive, so they never refuse a put of an ordinary key. It also limits the ranges
- * of a transaction.
+ * of a transaction, and unread events.
  */
 public final class MainStorePolicy implements ClientPolicy {
     /**
@@ -27,6 +30,7 @@ public final class MainStorePolicy implements ClientPolicy {
     private final SettingsLimit settings;
     private final MemoryBudget memory;
     private final TxnRangeLimit txnRanges;
+    private final MainWatchLimits watches;
     private final long settingBytesMax;
     private final long tokenBytesMax;
 
@@ -38,6 +42,7 @@ public final class MainStorePolicy implements ClientPolicy {
             MemoryBudget memory,
             int txnOperationsMax) {
         this.txnRanges = new TxnRangeLimit(txnOperationsMax);
+        this.watches = new MainWatchLimits(memory);
         this.auth = auth;
         this.memory = memory;
         this.settingBytesMax = plan.settingBytes();
@@ -67,6 +72,11 @@ public final class MainStorePolicy implements ClientPolicy {
     @Override
     public void checkTxn(TxnRequest txn) throws RefusedException {
         txnRanges.check(txn);
+    }
+
+    @Override
+    public WatchLimiter newWatchLimiter(Call call, ConnectionBacklog connection, Runnable retry) {
+        return watches.newLimiter(call, /* isJson= */ call instanceof LocalCall, retry);
     }
 
     @Override

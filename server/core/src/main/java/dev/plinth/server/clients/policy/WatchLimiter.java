@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Limits the memory that one watch stream holds for a client that does not read. The stream reports
- * here each message that it queues and sends. The main store uses the default methods, and
+ * here each message that it queues and sends. The main store uses {@link MainWatchLimits}, and
  * keyspaces have a stricter implementation.
  *
  * <p>In every store, queued events share a quarter of the store's memory budget. A stream that is

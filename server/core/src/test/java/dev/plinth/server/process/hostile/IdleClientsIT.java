@@ -24,6 +24,7 @@ import io.grpc.stub.BlockingClientCall;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.Selector;
@@ -117,13 +118,52 @@ class IdleClientsIT {
         }
     }
 
+    @ParameterizedTest
+    @EnumSource(names = {"MAIN_STORE", "KEYSPACE"})
+    void watchesThatAreNotReadShareOneLimit(Kind kind) throws Exception {
+        List<SocketChannel> unread = new ArrayList<>();
+        try (SmallServer server = new SmallServer(kind, folder)) {
+            server.setUp();
+            var reading = watch(server);
+            var address = new InetSocketAddress(InetAddress.getLoopbackAddress(), server.port());
+            // Each of these watchers gets its own copy of the value, from the history.
+            ByteString value = ByteString.copyFrom(new byte[1_000_000]);
+            for (int i = 0; i < 8; i++) {
+                var _ =
+                        server.keys()
+                                .put(PutRequest.newBuilder().setKey(KEY).setValue(value).build());
+                assertThat(reading.read().getEventsCount()).isOne();
+            }
+            byte[] request = jsonWatch(server.token(), "d2F0Y2hlZA==").getBytes(ISO_8859_1);
+            for (int i = 0; i < 300; i++) {
+                SocketChannel socket = SocketChannel.open();
+                unread.add(socket);
+                socket.setOption(StandardSocketOptions.SO_RCVBUF, 2048).connect(address);
+                socket.write(ByteBuffer.wrap(request));
+            }
+            for (int i = 0; i < 300; i++) {
+                var _ = server.keys().put(PutRequest.newBuilder().setKey(KEY).build());
+                assertThat(reading.read().getEventsCount()).isOne();
+            }
+            server.checkLoginAndHealth();
+            server.checkOutputs();
+        } finally {
+            for (SocketChannel socket : unread) {
+                socket.close();
+            }
+        }
+    }
+
+    private static String jsonWatch(String token, String key) {
+        String body = "{\"create_request\":{\"key\":\"%s\",\"start_revision\":1}}".formatted(key);
+        return "POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nAuthorization: %s\r\n"
+                        .formatted(token)
+                + "Content-Length: %d\r\n\r\n%s".formatted(body.length(), body);
+    }
+
     /** A watch never ends, so the requests after it stay in the server's queue. */
     private static byte[] requestsBehindAWatch(String token) {
-        String body = "{\"create_request\":{\"key\":\"YQ==\"}}";
-        String watch =
-                "POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nAuthorization: %s\r\n"
-                                .formatted(token)
-                        + "Content-Length: %d\r\n\r\n%s".formatted(body.length(), body);
+        String watch = jsonWatch(token, "YQ==");
         return (watch + "GET / HTTP/1.1\r\n\r\n".repeat(2000)).getBytes(ISO_8859_1);
     }
 
