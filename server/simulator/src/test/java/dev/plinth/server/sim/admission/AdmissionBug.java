@@ -23,7 +23,7 @@ enum AdmissionBug {
             PlantedBug.atStart(CodeBuilder::return_)),
 
     /** A range stream holds far more than its part, as if it did not know the size. */
-    STREAM_RESERVES_FOR_THE_WORST_CASE("api.RangeStream$Output", "trySend", maxForMin()),
+    STREAM_RESERVES_FOR_THE_WORST_CASE("api.kv.RangeStream$Output", "trySend", maxForMin()),
 
     /** A response keeps the memory that was only needed to build it. */
     RESPONSE_KEEPS_ITS_ESTIMATE(
