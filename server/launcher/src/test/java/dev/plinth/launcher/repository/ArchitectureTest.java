@@ -29,6 +29,7 @@ import dev.plinth.server.clients.policy.CallQuota;
 import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.clients.policy.LargeCallQuota;
 import dev.plinth.server.clients.policy.MainStorePolicy;
+import dev.plinth.server.clients.policy.MainWatchLimits;
 import dev.plinth.server.clients.policy.WatchLimiter;
 import dev.plinth.server.config.FlagTable;
 import dev.plinth.server.config.FlagValues;
@@ -322,6 +323,7 @@ class ArchitectureTest {
                                         WatchLimiter.class,
                                         MainStorePolicy.class,
                                         MainStoreCalls.class,
+                                        MainWatchLimits.class,
                                         LargeCallQuota.class)))
                 .should()
                 .resideInAPackage("dev.plinth.keyspaces.policy")

@@ -167,6 +167,11 @@ public abstract class Call {
     /** Ends the call, after the messages so far. */
     public abstract void close(Status status);
 
+    /** Whether the caller is in this process, as the JSON gateway is. */
+    public boolean isLocal() {
+        return false;
+    }
+
     /** Whether the service should send more messages, because little is still unsent. */
     public abstract boolean isReady();
 

@@ -222,6 +222,11 @@ public final class LocalCall extends Call {
     }
 
     @Override
+    public boolean isLocal() {
+        return true;
+    }
+
+    @Override
     public long sendProgressBytes() {
         return takenBytes;
     }

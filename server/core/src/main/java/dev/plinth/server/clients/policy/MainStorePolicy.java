@@ -5,7 +5,6 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.mvcc.quota.NamespaceQuotas;
 import dev.plinth.server.clients.budget.ConnectionBacklog;
 import dev.plinth.server.clients.budget.MemoryBudget;
-import dev.plinth.server.clients.local.LocalCall;
 import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.apply.AlarmStore;
@@ -76,7 +75,7 @@ public final class MainStorePolicy implements ClientPolicy {
 
     @Override
     public WatchLimiter newWatchLimiter(Call call, ConnectionBacklog connection, Runnable retry) {
-        return watches.newLimiter(call, /* isJson= */ call instanceof LocalCall, retry);
+        return watches.newLimiter(call, /* isJson= */ call.isLocal(), retry);
     }
 
     @Override

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Any thread. A message that leaves room in its send queue takes no lock here.
  */
-final class MainWatchLimits {
+public final class MainWatchLimits {
     /** Such a message never waits. The charge for its open call covers it. */
     private static final int TINY_BYTES_MAX = 1 << 10;
 
