@@ -1,12 +1,12 @@
 package dev.plinth.server.boot;
 
-import dev.plinth.server.state.apply.SimpleWrite;
-import dev.plinth.server.state.apply.EntryReader;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.HardState;
 import dev.plinth.raft.SnapshotMetadata;
 import dev.plinth.server.boot.WholeMember.Loop;
 import dev.plinth.server.replication.consensus.EntryLog;
+import dev.plinth.server.state.apply.EntryReader;
+import dev.plinth.server.state.apply.SimpleWrite;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.BooleanSupplier;

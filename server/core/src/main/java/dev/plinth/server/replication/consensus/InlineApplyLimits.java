@@ -1,9 +1,9 @@
 package dev.plinth.server.replication.consensus;
 
-import dev.plinth.server.state.apply.SimpleWrite;
-import dev.plinth.server.state.apply.EntryReader;
 import dev.plinth.raft.Entry;
 import dev.plinth.raft.EntryType;
+import dev.plinth.server.state.apply.EntryReader;
+import dev.plinth.server.state.apply.SimpleWrite;
 import dev.plinth.walio.io.Clock;
 import java.util.List;
 import java.util.function.LongPredicate;
@@ -11,9 +11,9 @@ import java.util.function.LongPredicate;
 /**
  * Decides which entries a socket's thread may apply itself, in place of the apply loop's thread.
  * That is an <i>inline turn</i>. During it, the socket thread's clients and raft's heartbeats wait.
- * So the thread applies only a few short {@link SimpleWrite}s, and spends only a tenth of its time on
- * them. A high load or a slow turn thus moves the work back to the apply loop's thread. So does an
- * entry that may need a page which is not in memory.
+ * So the thread applies only a few short {@link SimpleWrite}s, and spends only a tenth of its time
+ * on them. A high load or a slow turn thus moves the work back to the apply loop's thread. So does
+ * an entry that may need a page which is not in memory.
  */
 final class InlineApplyLimits {
     static final int ENTRIES_MAX = 4;
@@ -71,7 +71,8 @@ final class InlineApplyLimits {
     private boolean isShortAndSimple(Entry entry) {
         return entry.type() == EntryType.NORMAL
                 && entry.dataLength() <= BYTES_MAX
-                && reader.readSimpleWrite(entry.dataArray(), entry.dataOffset(), entry.dataLength(), write);
+                && reader.readSimpleWrite(
+                        entry.dataArray(), entry.dataOffset(), entry.dataLength(), write);
     }
 
     /**

@@ -19,9 +19,11 @@ final class InlineApplyLimitsTest {
     private static final long FOREIGN = 8;
     private static final String PUT = "put { key: '%s' }";
     private static final String GUARD = "txn { compare { target: MOD key: '%1$s' mod_revision: 5 }";
-    private static final String DELETE = GUARD + " success { request_delete_range { key: '%1$s' } } }";
+    private static final String DELETE =
+            GUARD + " success { request_delete_range { key: '%1$s' } } }";
     private static final String PUT_OR_GET =
-            GUARD + " success { request_put { key: '%1$s' } } failure { request_range { key: '%1$s' } } }";
+            GUARD
+                    + " success { request_put { key: '%1$s' } } failure { request_range { key: '%1$s' } } }";
 
     private final FakeDatabaseReads reads = new FakeDatabaseReads();
     private final InlineApplyLimits limits =
