@@ -443,17 +443,19 @@ class GreedyTenantTest {
                                         throw e.getCause();
                                     }
                                 });
-        try (TestHost other =
+        TestHost other =
                 new TestHost(
                         disk,
                         folder.resolve("other"),
                         new ConcurrentHashMap<>(),
-                        "--wal-dir=" + logs)) {
+                        "--wal-dir=" + logs);
+        try (other) {
             assertThat(new TenantClient(found(other, 2)).call(KVGrpc.getPutMethod(), put("k")))
                     .asString()
                     .contains("database space exceeded");
-            assertThat(other.lines.text()).contains("the disk is nearly full");
         }
+        // Another thread may have noticed it first, and logs it only after the refusals begin.
+        assertThat(other.lines.text()).contains("the disk is nearly full");
     }
 
     @Test
