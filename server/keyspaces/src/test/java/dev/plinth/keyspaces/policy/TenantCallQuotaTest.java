@@ -1,5 +1,6 @@
 package dev.plinth.keyspaces.policy;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.clients.policy.CallQuota;
@@ -48,7 +49,7 @@ final class TenantCallQuotaTest {
             var reserve = users.withoutLogin(isLogin).reservedCapacity();
             var slot = reserve.tryTakeSlot(CALL_BYTES, () -> {});
             assertThat(memory.usedBytes()).isEqualTo(CALL_BYTES);
-            reserve.release(slot);
+            reserve.release(requireNonNull(slot));
             assertThat(memory.usedBytes()).isZero();
         }
     }
