@@ -45,6 +45,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -82,6 +83,12 @@ class PausingReceiversIT {
     private TestAuthority authority;
     private TestAuthority.Identity identity;
 
+    @BeforeEach
+    void issueCertificates() throws Exception {
+        authority = new TestAuthority(dir, "all");
+        identity = authority.issue("all", "member", "127.0.0.1");
+    }
+
     @AfterEach
     void stop() throws Exception {
         threads.shutdownNow();
@@ -92,8 +99,6 @@ class PausingReceiversIT {
 
     @Test
     void everyByteArrivesAsItWasSent() throws Exception {
-        authority = new TestAuthority(dir, "all");
-        identity = authority.issue("all", "member", "127.0.0.1");
         List<ClusterNode> all = List.of(node("a"), node("b"), node("late"));
         List<ClusterNode> first = all.subList(0, 2);
         ClusterNode late = all.getLast();
