@@ -67,8 +67,16 @@ final class ExtremeClient implements AutoCloseable {
 
     private static final String OPEN = "open";
 
+    /** A keyspace refuses a call with this text at its start, before it has seen the request. */
+    private static final String NO_ROOM_WITHOUT_LOGIN = "calls without a login of this keyspace";
+
+    private static final String NO_ROOM = "no room without a login";
+
     /** A request waits for the memory of all those before it. */
     private static final int RESPONSE_MILLIS = 60_000;
+
+    /** A call's memory is released just after its refusal is sent. */
+    private static final int RELEASE_MILLIS = 5000;
 
     /** The longest error, if each of its characters is escaped, and the rest of its response. */
     private static final int ERROR_BYTES_MAX = 4 * Call.ERROR_CHARS_MAX;
@@ -120,7 +128,26 @@ final class ExtremeClient implements AutoCloseable {
         if (form.isHeld()) {
             awaitEarlierCalls();
         }
+        if (outcomes.contains(NO_ROOM)) {
+            outcomes.add(callOnceThereIsRoom(form));
+        }
         return outcomes;
+    }
+
+    /**
+     * Repeats one call until the keyspace has room for it. Lock and election calls are charged so
+     * much that {@link #AT_ONCE} of them fill the room for calls without a login. The room must
+     * come back once they are refused, while their connection is still open.
+     */
+    private String callOnceThereIsRoom(Case form) throws Exception {
+        byte[] request = form.request().apply(0);
+        long endNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(RELEASE_MILLIS);
+        String outcome;
+        do {
+            outcome = call(form, request);
+        } while (outcome.equals(NO_ROOM) && System.nanoTime() - endNanos < 0);
+        assertThat(outcome).as("after the other calls have ended").isNotEqualTo(NO_ROOM);
+        return outcome;
     }
 
     /** Makes a call that the server reads after all that were sent before. */
@@ -193,6 +220,9 @@ final class ExtremeClient implements AutoCloseable {
         boolean isOffered =
                 status.getCode() != Status.Code.UNIMPLEMENTED
                         && !text.contains("is not available in a keyspace");
+        if (isTooLong && text.contains(NO_ROOM_WITHOUT_LOGIN)) {
+            return NO_ROOM;
+        }
         if (isTooLong && isOffered) {
             assertThat(text).as("without a login").isEqualTo(EtcdError.USER_NAME_EMPTY.text());
         }
