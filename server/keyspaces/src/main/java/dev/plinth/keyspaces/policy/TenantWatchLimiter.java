@@ -5,7 +5,7 @@ import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.clients.budget.ConnectionBacklog;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
-import dev.plinth.server.clients.policy.WatchLimiter;
+import dev.plinth.server.clients.policy.ChargingWatchLimiter;
 import dev.plinth.server.rpc.Call;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
@@ -13,8 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Limits the memory of the messages that wait on one watch stream of a keyspace, since many unread
- * streams could fill the shared heap. Messages are tiny (up to 1 KiB), short (up to 16 KiB) or
- * long.
+ * streams could fill the shared heap. The superclass says which messages are tiny, short or long.
  *
  * <p>A long message stays charged to the keyspace's memory budget until the client has read it.
  * Unread messages, the <i>backlog</i>, normally get a quarter of the budget. A second quarter is
@@ -28,22 +27,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A short message also stays charged if the call's send queue is full, but it only waits when
  * the whole budget is full. Tiny messages are not charged if the client reads them. Thread-safe.
  */
-final class TenantWatchLimiter implements WatchLimiter {
-    /**
-     * A stream that can send gets events up to this size, however much memory the other streams
-     * hold.
-     */
-    private static final int TINY_BYTES_MAX = 1 << 10;
-
-    /** Up to this size, events need no reserve, and do not count for their connection. */
-    private static final int SHORT_BYTES_MAX = 16 << 10;
-
-    /**
-     * While the budget has room, this many bytes may be sent although the call is not ready, so
-     * that several messages share one write to the socket.
-     */
-    private static final int SEND_AHEAD_BYTES_MAX = 32 << 10;
-
+final class TenantWatchLimiter extends ChargingWatchLimiter {
     /** The heap that a waiting response without events takes, besides its encoded bytes. */
     private static final int RESPONSE_OVERHEAD_BYTES = 256;
 
@@ -56,22 +40,14 @@ final class TenantWatchLimiter implements WatchLimiter {
      */
     private static final int CONNECTION_BUDGET_DIVISOR = 8;
 
-    private final MemoryBudget memory;
     private final OvercommitPool.Account overcommit;
-    private final boolean hasShortQueue;
     private final ConnectionBacklog connection;
-    private final Runnable retry;
 
-    /** What is charged for messages that are sent, but not read. */
-    private final AtomicLong unreadBytes = new AtomicLong();
-
-    /** The part of {@link #unreadBytes} for long messages, which also counts for the connection. */
+    /** The charge for unread long messages, which also counts for the connection. */
     private final AtomicLong unreadLongBytes = new AtomicLong();
 
     /** The loan of a message that is sent but not read, if there is one. */
     private final AtomicReference<@Nullable Grant> unreadLoan = new AtomicReference<>();
-
-    private volatile boolean isClosed;
 
     TenantWatchLimiter(
             Call call,
@@ -79,15 +55,9 @@ final class TenantWatchLimiter implements WatchLimiter {
             MemoryBudget memory,
             OvercommitPool.Account overcommit,
             Runnable retry) {
+        super(memory, retry, /* weight= */ 1, /* hasShortQueue= */ call.keepQueueShort());
         this.connection = connection;
-        this.memory = memory;
         this.overcommit = overcommit;
-        this.hasShortQueue = call.keepQueueShort();
-        this.retry = retry;
-    }
-
-    private static boolean isLong(long bytes) {
-        return bytes > SHORT_BYTES_MAX;
     }
 
     /**
@@ -196,49 +166,29 @@ final class TenantWatchLimiter implements WatchLimiter {
     }
 
     @Override
-    public void sent(Call call, long bytes) {
-        if (call.isReady()) {
-            return;
-        }
-        memory.chargeBacklog(Use.WATCHES, bytes);
+    protected void onUnread(long bytes) {
         if (isLong(bytes)) {
             connection.add(bytes);
             unreadLongBytes.addAndGet(bytes);
         }
-        unreadBytes.addAndGet(bytes);
-        if (isClosed) {
-            // No client will read from a closed stream, so release the charge at once.
-            onClientRead();
-        }
     }
 
     @Override
-    public boolean isStalled() {
-        return unreadBytes.get() > 0;
-    }
-
-    @Override
-    public boolean maySendAhead() {
-        long bytes = unreadBytes.get();
-        return hasShortQueue
-                && bytes > 0
-                && bytes < SEND_AHEAD_BYTES_MAX
-                && memory.fitsBacklog(SEND_AHEAD_BYTES_MAX);
+    protected long roomToSendAhead() {
+        return QUEUE_BYTES;
     }
 
     @Override
     public void onClientRead() {
-        memory.releaseBacklog(Use.WATCHES, unreadBytes.getAndSet(0));
+        super.onClientRead();
         connection.remove(unreadLongBytes.getAndSet(0));
         replaceLoan(null);
     }
 
     @Override
     public void close() {
-        isClosed = true;
         connection.removeWaiter(retry);
-        memory.forgetBacklogWaiter(retry);
         overcommit.forget(retry);
-        onClientRead();
+        super.close();
     }
 }

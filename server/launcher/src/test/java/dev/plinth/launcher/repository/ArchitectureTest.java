@@ -26,6 +26,7 @@ import dev.plinth.mvcc.watch.WatchEvents;
 import dev.plinth.server.boot.engine.StorePolicy;
 import dev.plinth.server.clients.call.MainStoreCalls;
 import dev.plinth.server.clients.policy.CallQuota;
+import dev.plinth.server.clients.policy.ChargingWatchLimiter;
 import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.clients.policy.LargeCallQuota;
 import dev.plinth.server.clients.policy.MainStorePolicy;
@@ -321,6 +322,7 @@ class ArchitectureTest {
                                         ClientPolicy.class,
                                         CallQuota.class,
                                         WatchLimiter.class,
+                                        ChargingWatchLimiter.class,
                                         MainStorePolicy.class,
                                         MainStoreCalls.class,
                                         MainWatchLimits.class,

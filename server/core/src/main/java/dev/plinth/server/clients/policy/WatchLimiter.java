@@ -6,8 +6,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Limits the memory that one watch stream holds for a client that does not read. The stream reports
- * here each message that it queues and sends. The main store uses {@link MainWatchLimits}, and
- * keyspaces have a stricter implementation.
+ * here each message that it queues and sends. {@link ChargingWatchLimiter} charges the unread ones.
+ * The main store adds the rules of {@link MainWatchLimits}, and keyspaces add stricter ones.
  *
  * <p>In every store, queued events share a quarter of the store's memory budget. A stream that is
  * able to send may exceed that quarter by one message. The default methods add no further limit.

@@ -1,0 +1,107 @@
+package dev.plinth.server.clients.policy;
+
+import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.MemoryBudget.Use;
+import dev.plinth.server.rpc.Call;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * Charges the messages that one watch stream has sent, and that its client has not read, to the
+ * backlog of the store's budget. A stream is <em>stalled</em> while its send queue is full, and
+ * only the messages that it sends then are charged. A subclass decides which events have to wait,
+ * by whether they are tiny (up to 1 KiB), short (up to 16 KiB) or long.
+ *
+ * <p>Any thread. A message that leaves room in its send queue costs no lock, atomic operation or
+ * allocation here.
+ */
+public abstract class ChargingWatchLimiter implements WatchLimiter {
+    /**
+     * A stream that can send gets events up to this size, however much memory the other streams
+     * hold. The charge for its open call covers them.
+     */
+    protected static final int TINY_BYTES_MAX = 1 << 10;
+
+    /** Up to this size, events need no backlog reserve. */
+    protected static final int SHORT_BYTES_MAX = 16 << 10;
+
+    /**
+     * What a usual send queue holds before it is full. A stream with a short queue may send as much
+     * ahead, so that its messages also share one write to the socket.
+     */
+    protected static final int QUEUE_BYTES = 32 << 10;
+
+    protected final MemoryBudget memory;
+
+    /** Runs when {@link #tryReserve} may succeed again. */
+    protected final Runnable retry;
+
+    /** How many bytes are charged for each byte of a message. */
+    protected final int weight;
+
+    private final boolean hasShortQueue;
+    private final AtomicLong unreadBytes = new AtomicLong();
+    private volatile boolean isClosed;
+
+    /**
+     * @param hasShortQueue the result of {@link Call#keepQueueShort}, or false if it was not called
+     */
+    protected ChargingWatchLimiter(
+            MemoryBudget memory, Runnable retry, int weight, boolean hasShortQueue) {
+        this.memory = memory;
+        this.retry = retry;
+        this.weight = weight;
+        this.hasShortQueue = hasShortQueue;
+    }
+
+    protected static boolean isLong(long bytes) {
+        return bytes > SHORT_BYTES_MAX;
+    }
+
+    /** Reports that a message is now charged with these bytes, until {@link #onClientRead}. */
+    protected abstract void onUnread(long bytes);
+
+    /** How much room the backlog must have so that the stream {@link #maySendAhead}. */
+    protected abstract long roomToSendAhead();
+
+    @Override
+    public final void sent(Call call, long bytes) {
+        if (call.isReady()) {
+            return;
+        }
+        long chargedBytes = weight * bytes;
+        memory.chargeBacklog(Use.WATCHES, chargedBytes);
+        unreadBytes.addAndGet(chargedBytes);
+        onUnread(chargedBytes);
+        if (isClosed) {
+            // No client will read from a closed stream, so release the charge at once.
+            onClientRead();
+        }
+    }
+
+    @Override
+    public final boolean isStalled() {
+        return unreadBytes.get() > 0;
+    }
+
+    @Override
+    public final boolean maySendAhead() {
+        long bytes = unreadBytes.get();
+        return hasShortQueue
+                && bytes > 0
+                && bytes < QUEUE_BYTES
+                && memory.fitsBacklog(roomToSendAhead());
+    }
+
+    /** An override also undoes {@link #onUnread}. */
+    @Override
+    public void onClientRead() {
+        memory.releaseBacklog(Use.WATCHES, unreadBytes.getAndSet(0));
+    }
+
+    @Override
+    public void close() {
+        isClosed = true;
+        memory.forgetBacklogWaiter(retry);
+        onClientRead();
+    }
+}
