@@ -198,7 +198,7 @@ final class ClientStream {
 
     void remove(ClientWatch watch) {
         if (watches.remove(watch.id()) != null) {
-            memory.releaseWatcher(heapBytes(watch));
+            memory.lasting().releaseWatcher(heapBytes(watch));
         }
         if (awaitingProgress.remove(watch)) {
             respondToProgressRequest();
@@ -207,7 +207,7 @@ final class ClientStream {
 
     /** Adds a watch, and throws if there is no memory for it. */
     void add(ClientWatch watch) throws RefusedException {
-        memory.chargeWatcher(heapBytes(watch));
+        memory.lasting().chargeWatcher(heapBytes(watch));
         watches.put(watch.id(), watch);
     }
 

@@ -66,7 +66,7 @@ public record KeyspacePolicy(long clusterId, OvercommitPool.Account overcommit)
             OpenedStorage engine, AuthStore auth, MemoryBudget memory, ServiceLimits limits) {
         // Count all messages that clients have not read as this keyspace's memory, so that other
         // stores can reclaim it when they run short.
-        memory.countWholeBacklog();
+        memory.backlog().countWhole();
         return new TenantPolicy(
                 auth, engine.alarms(), engine.store().quotas(), memory, limits, overcommit);
     }

@@ -86,14 +86,14 @@ final class TenantWatchLimiter extends ChargingWatchLimiter {
                 memory.callBytesMax() / CONNECTION_BUDGET_DIVISOR, retry)) {
             return null;
         }
-        if (memory.hasBacklogReserve(retry)) {
+        if (memory.backlog().hasReserve(retry)) {
             return fitOrBorrow(bytes);
         }
-        return memory.isReserveStuck() ? borrow(bytes) : null;
+        return memory.backlog().isReserveStuck() ? borrow(bytes) : null;
     }
 
     private @Nullable Grant fitOrBorrow(long bytes) {
-        return memory.fitsBacklog(bytes) ? Grant.FREE : borrow(bytes);
+        return memory.backlog().fits(bytes) ? Grant.FREE : borrow(bytes);
     }
 
     private @Nullable Grant borrow(long bytes) {
@@ -108,7 +108,7 @@ final class TenantWatchLimiter extends ChargingWatchLimiter {
     @Override
     public int prevKvBytesMax(WatchEvents events, int usualBytes) {
         long bytes = events.encodedBytes();
-        return !isLong(bytes) && !memory.fitsBacklog(usualBytes)
+        return !isLong(bytes) && !memory.backlog().fits(usualBytes)
                 ? prevKvBytesMaxWhenFull(bytes)
                 : usualBytes;
     }
@@ -120,18 +120,18 @@ final class TenantWatchLimiter extends ChargingWatchLimiter {
 
     @Override
     public void responseQueued(int size) {
-        memory.chargeBacklog(Use.WATCHES, RESPONSE_OVERHEAD_BYTES + (long) size);
+        memory.backlog().charge(Use.WATCHES, RESPONSE_OVERHEAD_BYTES + (long) size);
     }
 
     @Override
     public void responseDequeued(int size) {
-        memory.releaseBacklog(Use.WATCHES, RESPONSE_OVERHEAD_BYTES + (long) size);
+        memory.backlog().release(Use.WATCHES, RESPONSE_OVERHEAD_BYTES + (long) size);
     }
 
     @Override
     public boolean mayQueueResponse(int queuedResponses) {
         return queuedResponses < RESPONSES_MAX_WHEN_FULL
-                || memory.fitsBacklog(RESPONSE_OVERHEAD_BYTES);
+                || memory.backlog().fits(RESPONSE_OVERHEAD_BYTES);
     }
 
     @Override

@@ -208,30 +208,31 @@ class QuotaAllocatorTest {
         assertThatThrownBy(
                         () -> {
                             for (long bytes = 0; bytes < TOTAL; bytes += MIB) {
-                                hog.chargeWatcher(MIB);
+                                hog.lasting().chargeWatcher(MIB);
                             }
                         })
                 .hasMessageContaining("watchers and leases take");
         for (MemoryBudget other : all.subList(0, 2)) {
-            other.chargeWatcher(MIB);
+            other.lasting().chargeWatcher(MIB);
             other.chargeWrite(MIB);
             assertThat(new Reservation(other, Use.READS).tryAcquire(8 * MIB)).isTrue();
         }
-        assertThatThrownBy(() -> hog.chargeWatcher(MIB)).isInstanceOf(RefusedException.class);
+        assertThatThrownBy(() -> hog.lasting().chargeWatcher(MIB))
+                .isInstanceOf(RefusedException.class);
     }
 
     @Test
     void unreadBacklogIsTakenBackForAStoreThatFallsShort() {
         MemoryBudget stalled = new MemoryBudget(TOTAL);
-        stalled.countWholeBacklog();
+        stalled.backlog().countWhole();
         MemoryQuota requests = stalled.quotas().of(Kind.REQUESTS);
         long bytes = TOTAL * 7 / 10;
         allocator.add(
                 requests,
                 new Reclaimable(
-                        requests::usedBytes, () -> stalled.releaseBacklog(Use.WATCHES, bytes)));
+                        requests::usedBytes, () -> stalled.backlog().release(Use.WATCHES, bytes)));
         Store modest = keyspaces(1).getFirst();
-        stalled.chargeBacklog(Use.WATCHES, bytes);
+        stalled.backlog().charge(Use.WATCHES, bytes);
 
         modest.quota.reportShortage();
         pass(2);
@@ -242,7 +243,7 @@ class QuotaAllocatorTest {
     @Test
     void fanOutOfTheMainStoreLeavesRoomForKeyspaces() {
         List<MemoryBudget> all = budgets();
-        all.getFirst().chargeBacklog(Use.WATCHES, 10 * TOTAL);
+        all.getFirst().backlog().charge(Use.WATCHES, 10 * TOTAL);
         assertThat(all.getLast().callBytesMax()).isGreaterThan(all.getLast().limitBytes() / 2);
     }
 

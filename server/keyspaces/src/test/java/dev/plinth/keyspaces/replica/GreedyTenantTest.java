@@ -283,7 +283,7 @@ class GreedyTenantTest {
             Tokens tokens = each.services().state().auth().tokens();
             AtomicInteger logins = new AtomicInteger();
             repeatUntilRefused(() -> tenant.callQuota().charge(1000, /* isExempt= */ false));
-            repeatUntilRefused(() -> each.services().memory().chargeWatcher(100_000));
+            repeatUntilRefused(() -> each.services().memory().lasting().chargeWatcher(100_000));
             repeatUntilRefused(() -> {
                 tenant.checkLogin();
                 tokens.assign("t", "root", logins.incrementAndGet());

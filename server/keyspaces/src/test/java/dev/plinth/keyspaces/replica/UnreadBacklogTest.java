@@ -77,8 +77,8 @@ class UnreadBacklogTest {
             for (Replica replica : replicas) {
                 MemoryBudget memory = replica.services().memory();
                 long bytes = memory.quotas().of(Kind.REQUESTS).limitBytes();
-                assertThat(memory.hasBacklogReserve(() -> {})).isTrue();
-                memory.chargeBacklog(Use.WATCHES, bytes);
+                assertThat(memory.backlog().hasReserve(() -> {})).isTrue();
+                memory.backlog().charge(Use.WATCHES, bytes);
                 sum += bytes;
             }
 

@@ -133,14 +133,15 @@ public final class WatchCharge implements ArrivalMeter.Charge, AutoCloseable {
     /** Charges what arrives while the stream is not read. Returns false if that does not fit. */
     public synchronized boolean tryPause() {
         isPaused =
-                isPaused || (!isClosed && memory.tryChargeBacklog(Use.WATCHES, WINDOW_BYTES_MAX));
+                isPaused
+                        || (!isClosed && memory.backlog().tryCharge(Use.WATCHES, WINDOW_BYTES_MAX));
         return isPaused;
     }
 
     public synchronized void endPause() {
         if (isPaused) {
             isPaused = false;
-            memory.releaseBacklog(Use.WATCHES, WINDOW_BYTES_MAX);
+            memory.backlog().release(Use.WATCHES, WINDOW_BYTES_MAX);
         }
     }
 

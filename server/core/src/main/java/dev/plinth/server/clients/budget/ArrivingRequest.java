@@ -181,7 +181,7 @@ public final class ArrivingRequest extends Reservation {
      * reads the refusal.
      */
     public void checkRoom() throws RefusedException {
-        if (!memory.fitsUnreserved(/* moreBytes= */ 0)) {
+        if (!memory.unreserved().fits(/* moreBytes= */ 0)) {
             throw tooManyWaitingError(length);
         }
     }
@@ -191,12 +191,12 @@ public final class ArrivingRequest extends Reservation {
      * store now has too many such bytes.
      */
     private boolean chargeUnreserved(long bytes) {
-        boolean fits = memory.chargeUnreserved(bytes);
+        boolean fits = memory.unreserved().charge(bytes);
         if (UNRESERVED.getAndAccumulate(
                         this, bytes, (now, more) -> now == ENDED ? ENDED : now + more)
                 == ENDED) {
             // The call has ended, so nobody would release this charge later.
-            var _ = memory.chargeUnreserved(-bytes);
+            var _ = memory.unreserved().charge(-bytes);
             return true;
         }
         return fits;
@@ -232,7 +232,7 @@ public final class ArrivingRequest extends Reservation {
      * no room for that, the request is refused.
      */
     private void giveUpReservation(long arrived, Owner requestOwner) {
-        if (memory.fitsStoppedRequest(arrived)) {
+        if (memory.unreserved().fitsStoppedRequest(arrived)) {
             isCovered = false;
             close();
             var _ = chargeUnreserved(arrived);
@@ -286,7 +286,7 @@ public final class ArrivingRequest extends Reservation {
                 UNRESERVED.getAndAccumulate(
                         this, next, (now, wanted) -> now == ENDED ? ENDED : wanted);
         if (held > 0) {
-            var _ = memory.chargeUnreserved(-held);
+            var _ = memory.unreserved().charge(-held);
         }
     }
 }

@@ -105,11 +105,13 @@ public final class ConnectionBuffers {
             // Both rooms are what is left after the buffers.
             long used = usedBytes.get();
             long ofFreeRoom =
-                    (memory.roomForWatchers() + used) / (TIMES_FREE_ROOM + 1) * TIMES_FREE_ROOM;
+                    (memory.lasting().roomForWatchers() + used)
+                            / (TIMES_FREE_ROOM + 1)
+                            * TIMES_FREE_ROOM;
             long ofReserve =
                     Math.min(
-                            memory.roomForTokens() + used,
-                            memory.lastingBytesMax() / FULL_ROOM_DIVISOR);
+                            memory.lasting().roomForTokens() + used,
+                            memory.lasting().bytesMax() / FULL_ROOM_DIVISOR);
             return Math.max(
                     MemoryPlan.CONNECTION_BUFFER_BYTES_MIN, Math.max(ofFreeRoom, ofReserve));
         }

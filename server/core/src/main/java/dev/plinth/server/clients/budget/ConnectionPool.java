@@ -98,8 +98,8 @@ public final class ConnectionPool {
     }
 
     private void onProgress(Entry entry) {
-        long freeBytes = memory.roomForLeasesAndSettings();
-        long bytesMax = memory.lastingBytesMax() / ESTABLISHED_DIVISOR;
+        long freeBytes = memory.lasting().roomForLeasesAndSettings();
+        long bytesMax = memory.lasting().bytesMax() / ESTABLISHED_DIVISOR;
         Entry idle = null;
         synchronized (this) {
             if (entry.set == null || established.contains(entry)) {
@@ -167,7 +167,8 @@ public final class ConnectionPool {
     }
 
     private @Nullable Entry takeVictim() {
-        long bytesMax = Math.max(MemoryPlan.NEW_CONNECTION_BYTES, memory.roomForWatchers());
+        long bytesMax =
+                Math.max(MemoryPlan.NEW_CONNECTION_BYTES, memory.lasting().roomForWatchers());
         synchronized (this) {
             boolean lacksFiles = count >= countMax && count > established.size() + 1;
             if (provisionalBytes() <= bytesMax && !lacksFiles) {

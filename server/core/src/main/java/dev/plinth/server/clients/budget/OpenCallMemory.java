@@ -88,7 +88,7 @@ public final class OpenCallMemory {
     }
 
     private long exemptBytesMax() {
-        return memory.lastingBytesMax() / EXEMPT_DIVISOR;
+        return memory.lasting().bytesMax() / EXEMPT_DIVISOR;
     }
 
     /** Charges memory until {@link #release}, and throws if this kind of call has no room. */
@@ -96,7 +96,7 @@ public final class OpenCallMemory {
         if (!memory.isBounded()) {
             return;
         }
-        long all = memory.lastingBytesMax();
+        long all = memory.lasting().bytesMax();
         if (crowdedBytes != all / ANONYMOUS_DIVISOR) {
             crowdedBytes = all / ANONYMOUS_DIVISOR;
         }
@@ -114,9 +114,9 @@ public final class OpenCallMemory {
             case ANONYMOUS ->
                     Math.min(
                             all / ANONYMOUS_DIVISOR - anonymousBytes.get(), room(Kind.STREAM, all));
-            case LARGE -> Math.min(all / 2 - used, memory.roomForWatchers());
-            case STREAM -> Math.min(all * 3 / 4 - used, memory.roomForTokens());
-            case UNARY -> Math.min(all * 7 / 8 - used, memory.roomForUnaryCalls());
+            case LARGE -> Math.min(all / 2 - used, memory.lasting().roomForWatchers());
+            case STREAM -> Math.min(all * 3 / 4 - used, memory.lasting().roomForTokens());
+            case UNARY -> Math.min(all * 7 / 8 - used, memory.lasting().roomForUnaryCalls());
         };
     }
 

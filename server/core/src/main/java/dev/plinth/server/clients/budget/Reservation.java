@@ -3,7 +3,6 @@ package dev.plinth.server.clients.budget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.memory.MemoryPool;
-import dev.plinth.server.memory.StoreQuotas.Kind;
 import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.result.RefusedException;
 import java.util.concurrent.CompletableFuture;
@@ -89,8 +88,8 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
         if (lacking <= overcommitted) {
             return true;
         }
-        if (!memory.fitsUnreserved(MemoryPlan.OVERCOMMIT_WEIGHT * (lacking - overcommitted))) {
-            memory.quotas().of(Kind.UNRESERVED).reportShortage();
+        if (!memory.unreserved().fits(MemoryPlan.OVERCOMMIT_WEIGHT * (lacking - overcommitted))) {
+            memory.unreserved().reportShortage();
             return false;
         }
         setOvercommitted(lacking);
@@ -135,8 +134,8 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     private void setOvercommitted(long bytes) {
         if (bytes != overcommitted) {
             long deltaBytes = bytes - OVERCOMMITTED.getAndSet(this, bytes);
-            var _ = memory.chargeUnreserved(MemoryPlan.OVERCOMMIT_WEIGHT * deltaBytes);
-            // chargeUnreserved has counted the weighted bytes as REQUESTS in the metrics. Replace
+            var _ = memory.unreserved().charge(MemoryPlan.OVERCOMMIT_WEIGHT * deltaBytes);
+            // That charge has counted the weighted bytes as REQUESTS in the metrics. Replace
             // them with the real bytes, under this reservation's use.
             memory.addCharged(Use.REQUESTS, -MemoryPlan.OVERCOMMIT_WEIGHT * deltaBytes);
             memory.addCharged(use, deltaBytes);

@@ -182,7 +182,7 @@ public final class StoreMemory {
                 MemoryPlan.INDEX_BYTES_MIN,
                 () -> plan.indexBytes(memoryBytes.getAsLong(), backupBufferBytes),
                 plan.leaseBytes(),
-                budget::roomForLeasesAndSettings,
+                budget.lasting()::roomForLeasesAndSettings,
                 quotas);
     }
 

@@ -45,7 +45,7 @@ public final class WatchResponseMemory implements AutoCloseable {
     }
 
     private void ask(long bytes, Runnable afterWait) {
-        if (bytes <= BACKLOG_RESPONSE_BYTES_MAX && memory.tryChargeBacklog(Use.WATCHES, bytes)) {
+        if (bytes <= BACKLOG_RESPONSE_BYTES_MAX && memory.backlog().tryCharge(Use.WATCHES, bytes)) {
             backlogBytes.set(bytes);
         } else if (!reservation.tryAcquire(bytes)) {
             isWaiting = true;
@@ -86,7 +86,7 @@ public final class WatchResponseMemory implements AutoCloseable {
     /** Gives the memory back, or stops waiting. May run the callbacks of other calls that wait. */
     @Override
     public void close() {
-        memory.releaseBacklog(Use.WATCHES, backlogBytes.getAndSet(0));
+        memory.backlog().release(Use.WATCHES, backlogBytes.getAndSet(0));
         reservation.close();
     }
 }

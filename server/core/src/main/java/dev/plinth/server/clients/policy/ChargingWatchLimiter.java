@@ -69,7 +69,7 @@ public abstract class ChargingWatchLimiter implements WatchLimiter {
             return;
         }
         long chargedBytes = weight * bytes;
-        memory.chargeBacklog(Use.WATCHES, chargedBytes);
+        memory.backlog().charge(Use.WATCHES, chargedBytes);
         unreadBytes.addAndGet(chargedBytes);
         onUnread(chargedBytes);
         if (isClosed) {
@@ -89,19 +89,19 @@ public abstract class ChargingWatchLimiter implements WatchLimiter {
         return hasShortQueue
                 && bytes > 0
                 && bytes < QUEUE_BYTES
-                && memory.fitsBacklog(roomToSendAhead());
+                && memory.backlog().fits(roomToSendAhead());
     }
 
     /** An override also undoes {@link #onUnread}. */
     @Override
     public void onClientRead() {
-        memory.releaseBacklog(Use.WATCHES, unreadBytes.getAndSet(0));
+        memory.backlog().release(Use.WATCHES, unreadBytes.getAndSet(0));
     }
 
     @Override
     public void close() {
         isClosed = true;
-        memory.forgetBacklogWaiter(retry);
+        memory.backlog().forgetWaiter(retry);
         onClientRead();
     }
 }

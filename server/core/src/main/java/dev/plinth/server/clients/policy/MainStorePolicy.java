@@ -54,18 +54,22 @@ public final class MainStorePolicy implements ClientPolicy {
                         OWNER);
         this.tokenBytesMax = plan.tokenBytes();
         // More than the limits may have been stored earlier. That must not stop watchers or leases.
-        memory.countSettingsAndTokens(() ->
-                Math.min(settings.usedBytes(), settingBytesMax)
-                        + Math.min(auth.tokens().heapBytes(), tokenBytesMax));
+        memory.lasting()
+                .countSettingsAndTokens(() ->
+                        Math.min(settings.usedBytes(), settingBytesMax)
+                                + Math.min(auth.tokens().heapBytes(), tokenBytesMax));
     }
 
     private long settingBytesLimit() {
         return Math.clamp(
-                settings.usedBytes() + memory.roomForLeasesAndSettings(), 0, settingBytesMax);
+                settings.usedBytes() + memory.lasting().roomForLeasesAndSettings(),
+                0,
+                settingBytesMax);
     }
 
     private long tokenBytesLimit() {
-        return Math.clamp(auth.tokens().heapBytes() + memory.roomForTokens(), 0, tokenBytesMax);
+        return Math.clamp(
+                auth.tokens().heapBytes() + memory.lasting().roomForTokens(), 0, tokenBytesMax);
     }
 
     @Override

@@ -63,7 +63,7 @@ public final class MainWatchLimits {
      * Of the others, it ends the oldest until there is room.
      */
     private void endStalledIfStuck() {
-        if (!budget.isReserveStuck()) {
+        if (!budget.backlog().isReserveStuck()) {
             return;
         }
         List<Stream> streams;
@@ -71,7 +71,7 @@ public final class MainWatchLimits {
             streams = List.copyOf(stalled);
         }
         for (Stream stream : streams) {
-            if (stream.hasLongUnread || budget.isReserveStuck()) {
+            if (stream.hasLongUnread || budget.backlog().isReserveStuck()) {
                 stream.call.runLater(stream::endIfStalled);
                 stream.onClientRead();
             }
@@ -102,11 +102,11 @@ public final class MainWatchLimits {
         @Override
         public @Nullable Grant tryReserve(long bytes, boolean withPrevKv) {
             if (bytes <= TINY_BYTES_MAX
-                    || (!isLong(bytes) && memory.fitsBacklog(bytes))
-                    || memory.hasBacklogReserve(retry)) {
+                    || (!isLong(bytes) && memory.backlog().fits(bytes))
+                    || memory.backlog().hasReserve(retry)) {
                 return Grant.FREE;
             }
-            if (memory.isReserveStuck()) {
+            if (memory.backlog().isReserveStuck()) {
                 // The caller holds locks, and the release of memory wakes other streams.
                 call.runLater(endStalledTask);
             }
@@ -116,7 +116,7 @@ public final class MainWatchLimits {
         /** Previous pairs are charged only once they are sent, so keep them short in a shortage. */
         @Override
         public int prevKvBytesMax(WatchEvents events, int defaultBytesMax) {
-            return isLong(events.encodedBytes()) || memory.fitsBacklog(defaultBytesMax)
+            return isLong(events.encodedBytes()) || memory.backlog().fits(defaultBytesMax)
                     ? defaultBytesMax
                     : SHORT_BYTES_MAX;
         }

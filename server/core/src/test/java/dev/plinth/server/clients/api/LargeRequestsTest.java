@@ -400,14 +400,14 @@ final class LargeRequestsTest {
     @Test
     void fullSharedMemoryRefusesSettingsBeforeLogins() throws RefusedException {
         ClientPolicy policy = useSmallPolicy();
-        memory.chargeWatcher(1 << 20);
-        leaseBytes = memory.roomForLeasesAndSettings();
+        memory.lasting().chargeWatcher(1 << 20);
+        leaseBytes = memory.lasting().roomForLeasesAndSettings();
         assertThat(policy.areSettingsFull()).isTrue();
         policy.checkLogin();
 
-        leaseBytes += memory.roomForTokens();
+        leaseBytes += memory.lasting().roomForTokens();
         assertThat(policy.areTokensFull()).isTrue();
-        memory.releaseWatcher(1 << 20);
+        memory.lasting().releaseWatcher(1 << 20);
         policy.checkLogin();
     }
 }

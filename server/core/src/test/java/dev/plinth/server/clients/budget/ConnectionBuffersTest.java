@@ -66,7 +66,7 @@ final class ConnectionBuffersTest {
 
     @Test
     void buffersTakeThreeQuartersOfTheFreeRoom() {
-        long fitting = memory.roomForWatchers() * 3 / 4 / FULL_BYTES;
+        long fitting = memory.lasting().roomForWatchers() * 3 / 4 / FULL_BYTES;
 
         flood(400, FULL_BYTES, /* isAdmitted= */ true);
 
@@ -90,7 +90,7 @@ final class ConnectionBuffersTest {
     void buffersGiveWayUntilOnlyTheirMinimumIsLeft() {
         flood(200, FULL_BYTES, /* isAdmitted= */ true);
 
-        leaseBytes = memory.lastingBytesMax();
+        leaseBytes = memory.lasting().bytesMax();
         passASecond();
 
         assertThat(openConnections())
@@ -101,11 +101,11 @@ final class ConnectionBuffersTest {
     void largeMemberThatIsFullOfWatchersKeepsTheSlowConnectionsOf100ApiServers()
             throws RefusedException {
         memory = budget(/* heapMiB= */ 1012);
-        memory.chargeWatcher(memory.roomForWatchers());
+        memory.lasting().chargeWatcher(memory.lasting().roomForWatchers());
 
         flood(200, FULL_BYTES, /* isAdmitted= */ true);
 
         assertThat(openConnections()).isEqualTo(200);
-        assertThat(memory.roomForLeasesAndSettings()).isPositive();
+        assertThat(memory.lasting().roomForLeasesAndSettings()).isPositive();
     }
 }

@@ -106,8 +106,8 @@ final class ConnectionPoolTest {
     void provisionalConnectionsGiveWayUntilOnlyTheirMinimumIsLeft() {
         var _ = many(5000, this::silent);
 
-        while (memory.roomForLeasesAndSettings() > 0) {
-            leaseBytes += memory.roomForLeasesAndSettings();
+        while (memory.lasting().roomForLeasesAndSettings() > 0) {
+            leaseBytes += memory.lasting().roomForLeasesAndSettings();
             memory.secondPassed();
         }
 
@@ -170,7 +170,7 @@ final class ConnectionPoolTest {
             connection.activity.countRequest();
             connection.activity.admit();
             memory.openCalls().charge(OpenCallMemory.Kind.STREAM, OpenCallMemory.USUAL_BYTES);
-            memory.chargeWatcher(1024);
+            memory.lasting().chargeWatcher(1024);
             var _ = memory.openCalls().chargeUsual();
             memory.secondPassed();
         }

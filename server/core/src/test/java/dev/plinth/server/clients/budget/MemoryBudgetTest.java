@@ -88,17 +88,17 @@ class MemoryBudgetTest {
         long room = plan.sharedBytes() - MemoryPlan.REQUEST_BYTES_MIN;
         long reserve = room / 16;
         long watcherBytes = room - 2 * reserve - leaseBytes;
-        memory.chargeWatcher(watcherBytes);
-        assertThatThrownBy(() -> memory.chargeWatcher(1))
+        memory.lasting().chargeWatcher(watcherBytes);
+        assertThatThrownBy(() -> memory.lasting().chargeWatcher(1))
                 .hasMessageContaining("watchers and leases");
-        assertThat(memory.roomForLeasesAndSettings()).isEqualTo(reserve);
-        memory.countSettingsAndTokens(() -> 2 * reserve);
-        assertThat(memory.roomForTokens()).isZero();
+        assertThat(memory.lasting().roomForLeasesAndSettings()).isEqualTo(reserve);
+        memory.lasting().countSettingsAndTokens(() -> 2 * reserve);
+        assertThat(memory.lasting().roomForTokens()).isZero();
         assertThat(memory.callBytesMax()).isEqualTo(MemoryPlan.REQUEST_BYTES_MIN);
 
         leaseBytes = 0;
-        memory.countSettingsAndTokens(() -> 0);
-        memory.releaseWatcher(watcherBytes);
+        memory.lasting().countSettingsAndTokens(() -> 0);
+        memory.lasting().releaseWatcher(watcherBytes);
         assertThat(memory.callBytesMax()).isEqualTo(plan.budgetBytes());
     }
 
@@ -114,9 +114,9 @@ class MemoryBudgetTest {
                     }
                 }) {
             memory.setTimer(timer);
-            memory.chargeBacklog(Use.WATCHES, 10 * MIB);
+            memory.backlog().charge(Use.WATCHES, 10 * MIB);
             leaseBytes = 20 * MIB;
-            assertThat(memory.hasBacklogReserve(() -> told.add("woken"))).isFalse();
+            assertThat(memory.backlog().hasReserve(() -> told.add("woken"))).isFalse();
             assertThat(planned).hasSize(1);
             planned.removeFirst().run();
             assertThat(told).isEmpty();
@@ -131,8 +131,8 @@ class MemoryBudgetTest {
     void unlimitedBudgetRefusesAndCountsNothing() throws RefusedException {
         MemoryBudget budget = MemoryBudget.unbounded();
         budget.chargeWrite(Long.MAX_VALUE);
-        budget.chargeWatcher(Long.MAX_VALUE);
-        assertThat(budget.tryChargeBacklog(Use.WATCHES, MIB)).isTrue();
+        budget.lasting().chargeWatcher(Long.MAX_VALUE);
+        assertThat(budget.backlog().tryCharge(Use.WATCHES, MIB)).isTrue();
         assertThat(new Reservation(budget, Use.READS).tryAcquire(Long.MAX_VALUE)).isTrue();
         assertThat(Use.values()).allMatch(use -> budget.chargedBytes(use) == 0);
     }
@@ -140,13 +140,13 @@ class MemoryBudgetTest {
     @Test
     void slowClientsTakeAtMostAQuarterFromOthers() {
         MemoryBudget small = new MemoryBudget(1200);
-        assertThat(small.tryChargeBacklog(Use.WATCHES, 300)).isTrue();
-        assertThat(small.tryChargeBacklog(Use.WATCHES, 1)).isFalse();
-        small.chargeBacklog(Use.WATCHES, 5000);
+        assertThat(small.backlog().tryCharge(Use.WATCHES, 300)).isTrue();
+        assertThat(small.backlog().tryCharge(Use.WATCHES, 1)).isFalse();
+        small.backlog().charge(Use.WATCHES, 5000);
         assertThat(small.poolOf(Use.READS).tryTake(250)).isTrue();
         assertThat(small.poolOf(Use.READS).tryTake(250)).isTrue();
         assertThat(small.poolOf(Use.READS).tryTake(250)).isFalse();
-        small.releaseBacklog(Use.WATCHES, 5300);
+        small.backlog().release(Use.WATCHES, 5300);
         assertThat(small.poolOf(Use.READS).tryTake(250)).isTrue();
     }
 }

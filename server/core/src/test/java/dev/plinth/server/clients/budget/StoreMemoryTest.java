@@ -78,7 +78,7 @@ final class StoreMemoryTest {
         assertThatThrownBy(
                         () -> {
                             for (long i = 0; i < PLAN.heapBytes(); i += 512) {
-                                budget.chargeWatcher(512);
+                                budget.lasting().chargeWatcher(512);
                             }
                         })
                 .isInstanceOf(RefusedException.class);
@@ -88,13 +88,13 @@ final class StoreMemoryTest {
         }
 
         assertThat(leases).isGreaterThan(1000);
-        assertThat(budget.roomForTokens()).isPositive();
+        assertThat(budget.lasting().roomForTokens()).isPositive();
         assertThat(
                         store.lessor().heapBytes()
                                 + budget.chargedBytes(MemoryBudget.Use.WATCHES)
                                 + budget.callBytesMax())
                 .isLessThanOrEqualTo(PLAN.sharedBytes());
-        budget.releaseWatcher(MEBIBYTE);
+        budget.lasting().releaseWatcher(MEBIBYTE);
         memory.checkGrant();
     }
 

@@ -100,7 +100,7 @@ final class MainStoreCallsTest {
         assertThat(calls.size() - streams).isBetween(480, 530);
         assertThat(charged()).isLessThanOrEqualTo(ROOM_BYTES * 7 / 8);
         assertHealthCheckIsServed();
-        assertThat(memory.roomForLeasesAndSettings()).isPositive();
+        assertThat(memory.lasting().roomForLeasesAndSettings()).isPositive();
     }
 
     @Test
@@ -173,7 +173,7 @@ final class MainStoreCallsTest {
         MemoryBudget large = new MemoryBudget(plan.budgetBytes(), plan, () -> 0, new StoreQuotas());
         for (int i = 0; i < 100 * 100; i++) {
             large.openCalls().charge(OpenCallMemory.Kind.STREAM, OpenCallMemory.USUAL_BYTES);
-            large.chargeWatcher(1024);
+            large.lasting().chargeWatcher(1024);
             var _ = large.openCalls().chargeUsual();
         }
 

@@ -177,11 +177,11 @@ public final class PacedRange implements ResponsePacer.Body {
     @Override
     public void writeTo(CodedOutputStream out, ResponsePacer receiver) throws IOException {
         int bytes = memoryPerPiece();
-        memory.chargeBacklog(Use.READS, bytes);
+        memory.backlog().charge(Use.READS, bytes);
         try {
             write(out, /* direct= */ null, receiver, GATEWAY_PIECE_BYTES);
         } finally {
-            memory.releaseBacklog(Use.READS, bytes);
+            memory.backlog().release(Use.READS, bytes);
         }
     }
 

@@ -418,7 +418,7 @@ public final class WatchHandler implements Call.Handler {
                             + key.size()
                             + request.getRangeEnd().size()
                             + user.length();
-            context.memory().chargeWatcher(bytes);
+            context.memory().lasting().chargeWatcher(bytes);
             boolean isAdded = false;
             byte[] start = key.toByteArray();
             newWatcher = new Watcher(request, new ActiveWatcher(origin, user, start), bytes);
@@ -437,7 +437,7 @@ public final class WatchHandler implements Call.Handler {
             } finally {
                 newWatcher = null;
                 if (!isAdded) {
-                    context.memory().releaseWatcher(bytes);
+                    context.memory().lasting().releaseWatcher(bytes);
                 }
             }
             report(request, user, isAdded ? Status.OK : Status.INVALID_ARGUMENT);
@@ -470,7 +470,7 @@ public final class WatchHandler implements Call.Handler {
         private void forget(long watchId) {
             Watcher watcher = watchers.remove(watchId);
             if (watcher != null) {
-                context.memory().releaseWatcher(watcher.chargedBytes);
+                context.memory().lasting().releaseWatcher(watcher.chargedBytes);
             }
         }
 

@@ -285,10 +285,10 @@ final class WatchOutbox {
             boolean canSend = eventMessageCount == 0 && call.isReady();
             Grant grant = canSend ? limiter.tryReserve(bytes, options.wantsPrevKv) : null;
             if (grant != null) {
-                memory.chargeBacklog(Use.WATCHES, bytes + MESSAGE_OVERHEAD_BYTES);
+                memory.backlog().charge(Use.WATCHES, bytes + MESSAGE_OVERHEAD_BYTES);
             } else if (eventMessageCount >= EVENT_MESSAGES_MAX
                     || (eventMessageCount > 0 && eventBytes + bytes > EVENT_BYTES_MAX)
-                    || !memory.tryChargeBacklog(Use.WATCHES, bytes + MESSAGE_OVERHEAD_BYTES)) {
+                    || !memory.backlog().tryCharge(Use.WATCHES, bytes + MESSAGE_OVERHEAD_BYTES)) {
                 hasRejectedEvents = true;
                 return false;
             } else {
@@ -493,7 +493,7 @@ final class WatchOutbox {
     /** Stops counting events that were sent or discarded, and reports when there is room again. */
     private void releaseEvents(int events, long bytes) {
         boolean resume;
-        memory.releaseBacklog(Use.WATCHES, bytes + (long) events * MESSAGE_OVERHEAD_BYTES);
+        memory.backlog().release(Use.WATCHES, bytes + (long) events * MESSAGE_OVERHEAD_BYTES);
         synchronized (messages) {
             eventMessageCount -= events;
             eventBytes -= bytes;
