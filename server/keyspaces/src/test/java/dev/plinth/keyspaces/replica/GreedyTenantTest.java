@@ -182,9 +182,15 @@ class GreedyTenantTest {
                 AuthRoleAddRequest.newBuilder().setName("role").build());
         assertThat(flood(AuthGrpc.getUserAddMethod(), 40, i -> user("u" + i))).isEqualTo(40);
         var permit = AuthGrpc.getRoleGrantPermissionMethod();
-        assertThat(flood(permit, 20, i -> permission("k" + i))).isEqualTo(20);
-        assertThat(flood(AuthGrpc.getUserGrantRoleMethod(), 40, i -> grant("u" + i, "role")))
-                .isBetween(1L, 25L);
+        for (int i = 0; i < 100; i++) {
+            succeed(permit, permission("k" + i));
+        }
+        var grantRole = AuthGrpc.getUserGrantRoleMethod();
+        assertThat(flood(grantRole, 40, i -> grant("u" + i, "role"))).isBetween(1L, 25L);
+        // Changes that are under way are overestimated, so the flood may have left room.
+        for (int i = 0; i < 40; i++) {
+            var _ = greedy.call(grantRole, grant("u" + i, "role"));
+        }
         assertThat(flood(permit, 35, i -> permission("l" + i))).isLessThan(35);
     }
 
