@@ -27,7 +27,10 @@ class CountsIT {
 
     @Test
     void aPutStaysWithinItsLimits() {
-        PeerCommandRun run = count(Launcher.program() + " server", "--puts=300 --sites " + LIMITS);
+        // After one slow sync, members would exchange more messages for 10 s. Other tests cause
+        // such syncs.
+        String server = Launcher.program() + " server --hide-slow-disk=false";
+        PeerCommandRun run = count(server, "--puts=300 --sites " + LIMITS);
         assertThat(run.exitCode()).as(run.out() + run.err()).isZero();
         assertThat(dir).as("the data is deleted").isEmptyDirectory();
     }
