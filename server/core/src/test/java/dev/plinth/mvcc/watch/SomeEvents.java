@@ -12,6 +12,11 @@ public final class SomeEvents {
         return new WatchEvents(List.of(WatchEvent.delete(new byte[keyBytes], 1)), false);
     }
 
+    /** A deletion that many watchers get. */
+    public static WatchEvents inBulk() {
+        return new WatchEvents(List.of(WatchEvent.delete(new byte[8], 1)), true);
+    }
+
     /** So many deletions of short keys. */
     public static WatchEvents deletions(int count) {
         return new WatchEvents(

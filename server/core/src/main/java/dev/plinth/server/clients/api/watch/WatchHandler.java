@@ -590,7 +590,7 @@ public final class WatchHandler implements Call.Handler {
 
         @Override
         public void onReady() {
-            outbox.wakeForBulk();
+            outbox.onCallReady();
         }
 
         @Override

@@ -61,18 +61,18 @@ final class WatchOutbox {
     /** Memory that a waiting message needs in addition to its events. */
     private static final int MESSAGE_OVERHEAD_BYTES = 64;
 
-    /** How many bytes one task may send on the event loop. */
-    static final int LOOP_BYTES_MAX = 64 << 10;
-
     /**
-     * How many bytes one task may send in a turn on the delivery pool, unless its first message is
-     * longer.
+     * How many bytes one task may send on the event loop, or in a turn on the delivery pool. Only
+     * the pool takes a message that is longer.
      */
-    private static final int TURN_BYTES_MAX = 256 << 10;
+    static final int TURN_BYTES_MAX = 256 << 10;
+
+    /** What a turn on the pool may send beyond the messages that waited when it was requested. */
+    private static final int LATE_BYTES_MAX = 64 << 10;
 
     /**
-     * How many bytes a previous pair ({@code prev_kv}) counts toward those two limits. Its real
-     * size is not known before it is looked up.
+     * How many bytes a previous pair ({@code prev_kv}) counts toward those limits. Its real size is
+     * not known before it is looked up.
      */
     private static final int PREVIOUS_PAIR_BYTES = 8 << 10;
 
@@ -375,6 +375,19 @@ final class WatchOutbox {
         }
     }
 
+    /** Goes on after the client has read, on the thread that suits the next message. */
+    void onCallReady() {
+        boolean isBulk;
+        synchronized (messages) {
+            isBulk = messages.peek() instanceof Events next && next.events().isBulk();
+        }
+        if (isBulk) {
+            wakeForBulk();
+        } else {
+            wake();
+        }
+    }
+
     private void moveToPool() {
         long bytes;
         synchronized (messages) {
@@ -385,13 +398,12 @@ final class WatchOutbox {
             boolean sendsEvents = eventMessageCount > 0 && sender.hasRoom() && !sender.isWaiting();
             bytes = sendsEvents ? Math.max(waiting, cost(messages.peek())) : 0;
         }
-        // Allow some more bytes, because more may be queued before the task starts.
-        allowedBytes = bytes + LOOP_BYTES_MAX;
+        allowedBytes = bytes + LATE_BYTES_MAX;
         poolJob.execute(poolTask, bytes);
     }
 
     private void runOnLoop() {
-        allowedBytes = LOOP_BYTES_MAX;
+        allowedBytes = TURN_BYTES_MAX;
         run(/* isOnPool= */ false);
     }
 

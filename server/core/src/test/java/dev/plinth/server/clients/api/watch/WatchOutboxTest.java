@@ -83,7 +83,7 @@ class WatchOutboxTest {
         assertThat(call.sent).isOne();
         assertThat(pool).isEmpty();
 
-        WatchEvents large = SomeEvents.deletion(WatchOutbox.LOOP_BYTES_MAX);
+        WatchEvents large = SomeEvents.deletion(WatchOutbox.TURN_BYTES_MAX);
         assertThat(outbox.offerEvents(0, plain, large, 2)).isTrue();
         outbox.wake();
         outbox.offerProgress(2, WatchResponse.getDefaultInstance());
@@ -96,6 +96,22 @@ class WatchOutboxTest {
         assertThat(outbox.offerEvents(0, plain, SomeEvents.deletion(10), 3)).isTrue();
         outbox.wake();
         assertThat(call.sent).as("back on the loop").isEqualTo(4);
+    }
+
+    @Test
+    void afterAPauseOnlyEventsInBulkNeedThePool() {
+        WatchOutbox.WatcherOptions plain = new WatchOutbox.WatcherOptions(false, false);
+        assertThat(outbox.offerEvents(0, plain, SomeEvents.deletion(10), 1)).isTrue();
+        call.isReady = true;
+        outbox.onCallReady();
+        assertThat(call.sent).isOne();
+        assertThat(pool).isEmpty();
+
+        assertThat(outbox.offerEvents(0, plain, SomeEvents.inBulk(), 2)).isTrue();
+        outbox.onCallReady();
+        assertThat(call.sent).isOne();
+        pool.remove().run();
+        assertThat(call.sent).isEqualTo(2);
     }
 
     @Test
