@@ -219,9 +219,12 @@ warm_up_flags() {
 #   TieredStopAtLevel Under a CPU limit, the compilers use up the time of a period, and calls wait for the next one. A
 #                     priority does not prevent that. Below half a core, each such wait is longer than 50 ms, and the
 #                     optimizing compiler would cause them for hours. So only the quick one runs, and it begins early.
+#                     The same goes for little memory, because the optimizing compiler and its code take up to 45 MiB.
 #   AOTReplayTraining The quick compiler needs no profiles. With them, it would compile more of the start's own code.
 #   FreqInlineSize    The optimizing compiler copies only short methods into their callers. By default, it compiles
 #                     most of a put's path again for each method on it, which takes twice as long and 20 MB more.
+#                     With 100 bytes instead of 50, a call needs about 5 % less CPU time. Small members cannot afford
+#                     the longer compilations.
 #   C1MaxInlineSize   On one core or less, the same for the quick compiler, whose work is the largest part of a start.
 #                     Otherwise it copies more, because most methods run its code for minutes.
 #   ProfileInterpreter
@@ -235,7 +238,7 @@ warm_up_flags() {
 compiler_flags() {
   later=$((millicores <= 1000))
   echo -XX:+UnlockDiagnosticVMOptions
-  if [ "$millicores" -lt 500 ] && ! user_sets -XX:TieredStopAtLevel; then
+  if { [ "$millicores" -lt 500 ] || [ "$memory_mib" -lt $little_memory_mib ]; } && ! user_sets -XX:TieredStopAtLevel; then
     defaults -XX:TieredStopAtLevel=1 -XX:-AOTReplayTraining -XX:Tier0InvokeNotifyFreqLog=7
   else
     defaults -XX:Tier0InvokeNotifyFreqLog=$((8 + later))
@@ -243,7 +246,8 @@ compiler_flags() {
   defaults -XX:Tier0BackedgeNotifyFreqLog=16 \
     -XX:Tier2InvokeNotifyFreqLog=$((later ? 16 : 11)) -XX:Tier2BackedgeNotifyFreqLog=$((later ? 18 : 17)) \
     -XX:Tier2ProfileDelayFactor=$((later ? 250 : 50)) -XX:-ProfileInterpreter \
-    -XX:FreqInlineSize=50 -XX:C1MaxInlineSize=$((later ? 10 : 35)) -XX:C1InlineStackLimit=$((later ? 5 : 20))
+    -XX:FreqInlineSize=$((later || memory_mib < 2000 ? 50 : 100)) \
+    -XX:C1MaxInlineSize=$((later ? 10 : 35)) -XX:C1InlineStackLimit=$((later ? 5 : 20))
 }
 
 # The server's JVM flags:

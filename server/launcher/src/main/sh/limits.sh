@@ -14,6 +14,8 @@ tool_tasks=20
 # What the JVM needs besides its heap: address space (class AddressSpace has the same figure), and private memory.
 jvm_address_mib=768
 jvm_data_mib=128
+# A member with less memory saves it at the cost of speed. Class MemoryPlan counts on that.
+little_memory_mib=384
 
 # Lowers the variable "millicores" to the quota $1 in each period $2. Both "max" and -1 mean that there is none.
 limit_cores() {

@@ -20,6 +20,11 @@ start() {
   arenas=2
   [ "$address_mib" -ge 2048 ] || arenas=1
   export PLINTH_USER_MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-}" MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-$arenas}"
+  if [ -n "$is_member" ]; then
+    find_resources
+    # Once glibc has freed a large block, it keeps such blocks for reuse. A fixed threshold returns them at once.
+    [ "$memory_mib" -ge $little_memory_mib ] || export MALLOC_MMAP_THRESHOLD_="${MALLOC_MMAP_THRESHOLD_:-131072}"
+  fi
 
   find_jars "$jar_set"
   case $jar_set in

@@ -159,6 +159,16 @@ class JvmFlagsTest {
     }
 
     @Test
+    void littleMemoryLimitsTheOptimizingCompiler() throws IOException {
+        assertThat(flags("PLINTH_JAVA_OPTS", "-XX:MaxRAM=383m"))
+                .contains("-XX:TieredStopAtLevel=1");
+        assertThat(flags("PLINTH_JAVA_OPTS", "-XX:MaxRAM=384m"))
+                .contains("-XX:FreqInlineSize=50")
+                .doesNotContain("-XX:TieredStopAtLevel=1");
+        assertThat(flags("PLINTH_JAVA_OPTS", "-XX:MaxRAM=2g")).contains("-XX:FreqInlineSize=100");
+    }
+
+    @Test
     void aMemberLearnsALimitBelowOneCore() throws IOException {
         write("sys/fs/cgroup/cpu.max", "15000 100000");
         assertThat(flags("PLINTH_JAVA_OPTS", "-Xmx64m")).contains("-Dplinth.cpu.millicores=150");

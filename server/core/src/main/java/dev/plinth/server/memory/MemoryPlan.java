@@ -5,7 +5,7 @@ package dev.plinth.server.memory;
  * comes from here, so that they add up:
  *
  * <pre>
- *  container = heap + process + network + backup + 2 x index
+ *  container = heap + process + file buffers + network + backup + 2 x index
  *  heap      = own + write buffer + transaction + listing + log + forwarded proposals
  *              + shared + overcommit (+ the pools of keyspaces)
  *  shared    = settings + tokens + leases + watchers + open calls + connections
@@ -23,11 +23,17 @@ package dev.plinth.server.memory;
  * @param hasKeyspaces whether the pools of keyspaces are in use, which makes others smaller
  */
 public record MemoryPlan(long heapBytes, boolean hasKeyspaces) {
-    /**
-     * The JVM's code, classes, compilers and threads, and the survivor space that is always empty.
-     * A new process needs half of this, and one that has served every kind of call all of it.
-     */
-    static final long PROCESS_BYTES = 86L << 20;
+    /** Below this much memory, the launcher runs no optimizing compiler. */
+    private static final long LITTLE_MEMORY_BYTES = 384L << 20;
+
+    // What the process needs without that compiler, with it, and with the larger compilations that
+    // the launcher allows from 2,000 MiB on.
+    private static final long SMALL_PROCESS_BYTES = 70L << 20;
+    private static final long PROCESS_BYTES = 116L << 20;
+    private static final long LARGE_PROCESS_BYTES = 136L << 20;
+
+    /** The buffers for the log, the saved index, a snapshot, and the entry that ends a flush. */
+    private static final long FIXED_FILE_BUFFER_BYTES = 10L << 20;
 
     /** The heap for the member's own structures, and for objects that are about to be freed. */
     static final long OWN_BYTES = 8L << 20;
@@ -286,6 +292,23 @@ public record MemoryPlan(long heapBytes, boolean hasKeyspaces) {
     }
 
     /**
+     * The JVM's code, classes, compilers and threads, the survivor space that is always empty, and
+     * what the C library keeps. A new process needs half of this, and one that has served every
+     * kind of call all of it. It grows gradually, so that more memory never shrinks the key index.
+     */
+    static long processBytes(long memoryBytes) {
+        long surplus = memoryBytes - LITTLE_MEMORY_BYTES;
+        return surplus < 0
+                ? Math.max(SMALL_PROCESS_BYTES, PROCESS_BYTES + surplus)
+                : Math.min(LARGE_PROCESS_BYTES, PROCESS_BYTES + surplus / 80);
+    }
+
+    /** The native memory through which files are written. A flush copies the write buffer. */
+    long fileBufferBytes() {
+        return writeBufferBytes() + FIXED_FILE_BUFFER_BYTES;
+    }
+
+    /**
      * The limit for the key index, which is in native memory. It is half of the memory that remains
      * after everything else, because the index's free blocks can take as much again. At most half
      * of the memory is subtracted for the heap and a quarter for the network, because an operator's
@@ -306,7 +329,8 @@ public record MemoryPlan(long heapBytes, boolean hasKeyspaces) {
                 memoryBytes
                         - Math.min(heapBytes, memoryBytes / 2)
                         - Math.min(networkBytes, memoryBytes / 4)
-                        - PROCESS_BYTES
+                        - processBytes(memoryBytes)
+                        - fileBufferBytes()
                         - backupBufferBytes;
         if (hasKeyspaces) {
             rest -=

@@ -101,7 +101,8 @@ final class MemoryPlanTest {
     private static Map<String, Long> nativePools(MemoryPlan plan, long containerMiB) {
         long backupBytes = Math.min(32 * MIB, plan.backupBufferBytesMax());
         Map<String, Long> pools = new LinkedHashMap<>();
-        pools.put("process", MemoryPlan.PROCESS_BYTES);
+        pools.put("processBytes", MemoryPlan.processBytes(containerMiB * MIB));
+        pools.put("fileBufferBytes", plan.fileBufferBytes());
         pools.put("budgetBytes", limit(plan, Kind.REQUESTS));
         pools.put("unreservedBytes", limit(plan, Kind.UNRESERVED));
         // Each further connection takes more from the budget than it needs outside the heap.
@@ -150,7 +151,8 @@ final class MemoryPlanTest {
         for (long containerMiB : containersFrom(256)) {
             MemoryPlan plan = planFor(containerMiB);
             Map<String, Long> outside = nativePools(plan, containerMiB);
-            outside.keySet().removeAll(Set.of("indexBytes", "backupBufferBytesMax"));
+            outside.keySet()
+                    .removeAll(Set.of("indexBytes", "fileBufferBytes", "backupBufferBytesMax"));
             outside.put("proxyWindowsBytes", plan.proxyWindowsBytes());
 
             assertThat(plan.heapBytes() + sum(outside))
@@ -176,11 +178,7 @@ final class MemoryPlanTest {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "256, 88, 34, 12, 9011",
-        "512, 116, 47, 115, 11878",
-        "4096, 1012, 506, 1066, 32384"
-    })
+    @CsvSource({"256, 88, 34, 12, 9011", "512, 116, 47, 90, 11878", "4096, 1012, 506, 1020, 32384"})
     void sizesAreThoseOfTheManual(
             long containerMiB, long heapMiB, long budgetMiB, long indexMiB, int txnItems) {
         MemoryPlan plan = planFor(containerMiB);
@@ -199,12 +197,12 @@ final class MemoryPlanTest {
         assertThat(plan.tenantCallBytes()).isGreaterThan(servers * 100 * (8L << 10));
         assertThat(plan.budgetBytes()).isGreaterThan(servers * 3 * MIB / 2);
         assertThat(plan.leaseBytes()).isGreaterThan(servers * MIB);
-        assertThat(plan.indexBytes(containerMiB * MIB, 32 * MIB)).isGreaterThan(servers * 10 * MIB);
+        assertThat(plan.indexBytes(containerMiB * MIB, 32 * MIB)).isGreaterThan(servers * 9 * MIB);
     }
 
     @Test
     void heapThatCannotFillLeavesRoomForTheIndex() {
-        assertThat(new MemoryPlan(8L << 30).indexBytes(4L << 30, 0) / MIB).isEqualTo(469);
+        assertThat(new MemoryPlan(8L << 30).indexBytes(4L << 30, 0) / MIB).isEqualTo(423);
     }
 
     @Test
