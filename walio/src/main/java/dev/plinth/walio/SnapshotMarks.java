@@ -56,6 +56,46 @@ public final class SnapshotMarks {
     }
 
     /**
+     * Finds out whether the entries after a mark, which {@link WriteAheadLog#open} loads into the
+     * heap, exceed a limit. This reads the log only if its files exceed it.
+     *
+     * @return the size of these entries, as far as they are readable; 0 if it is within the limit
+     */
+    public static long entryBytesIfAbove(
+            Disk disk, Path directory, SnapshotMark mark, long limitBytes) throws IOException {
+        LogDirectory logDirectory = new LogDirectory(disk, directory);
+        List<DiskFile> files = logDirectory.openForReading(logDirectory.segmentsFrom(mark.index()));
+        try {
+            long fileBytes = 0;
+            for (DiskFile file : files) {
+                fileBytes += file.size();
+            }
+            long bytes = fileBytes > limitBytes ? entryBytesAfter(mark.index(), files) : 0;
+            return bytes > limitBytes ? bytes : 0;
+        } finally {
+            for (DiskFile file : files) {
+                file.close();
+            }
+        }
+    }
+
+    private static long entryBytesAfter(long index, List<DiskFile> files) throws IOException {
+        long bytes = 0;
+        try (RecordScanner scanner = new RecordScanner(files)) {
+            while (scanner.next()) {
+                // With the highest unsigned index, the entry's bytes are not copied.
+                if (scanner.type() == Frame.TYPE_ENTRY
+                        && RecordCodec.decodeEntry(scanner.data(), -1L).index() > index) {
+                    bytes += scanner.data().byteSize();
+                }
+            }
+        } catch (WalException | MalformedMessageException _) {
+            // Opening the log repairs or reports the damage.
+        }
+        return bytes;
+    }
+
+    /**
      * Collects the committed marks. If reading stops at a damaged or cut-off record, this returns
      * the marks in the later segments instead. If those have none, it throws for a damaged record,
      * and returns the earlier marks for a cut-off one.

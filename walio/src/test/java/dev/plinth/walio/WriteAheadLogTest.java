@@ -303,6 +303,19 @@ class WriteAheadLogTest {
     }
 
     @Test
+    void sizeOfAReplayCountsOnlyTheEntriesAfterTheMark() throws IOException {
+        long bytes;
+        try (WriteAheadLog log = create()) {
+            append(log, 1, 1, 3000);
+            bytes = append(log, 1, 2, 2000).length + append(log, 1, 3, 1000).length;
+        }
+        SnapshotMark mark = new SnapshotMark(1, 1, null);
+        assertThat(SnapshotMarks.entryBytesIfAbove(disk, WAL, mark, bytes - 1)).isEqualTo(bytes);
+        assertThat(SnapshotMarks.entryBytesIfAbove(disk, WAL, mark, bytes)).isZero();
+        assertThat(disk.openFileCount()).isZero();
+    }
+
+    @Test
     void logThatEndsBeforeTheDatabaseIsRejectedUnchanged() throws IOException {
         try (WriteAheadLog log = create()) {
             append(log, 1, 1, 10);

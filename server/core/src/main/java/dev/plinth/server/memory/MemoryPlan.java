@@ -355,6 +355,14 @@ public record MemoryPlan(long heapBytes, boolean hasKeyspaces) {
         return Math.clamp(heapBytes / 256, PROXY_WINDOW_BYTES_MIN, PROXY_WINDOW_BYTES_MAX);
     }
 
+    /**
+     * The limit for the applied entries since the last snapshot. A start loads them, while the
+     * shared part is nearly empty.
+     */
+    public long replayBytes() {
+        return heapBytes / 4;
+    }
+
     /** The memory for sorting keys while the key index is rebuilt. */
     public int indexRebuildBytes() {
         return (int) Math.min(INDEX_REBUILD_BYTES_MAX, heapBytes / 4);

@@ -39,6 +39,7 @@ final class MemoryPlanTest {
                     "proxyStreamWindowBytes",
                     // These are not charged: a limit for one connection, and memory for a start.
                     "streamsMax",
+                    "replayBytes",
                     "indexRebuildBytes");
 
     /** The plan for the launcher's heap, without the survivor space that is always empty. */

@@ -469,6 +469,7 @@ public record MemberCore(
                                     catchUpBytes(raft, logQuota),
                                     spareBytes(raft, logQuota, engine),
                                     fileBytesMax,
+                                    plan.replayBytes(),
                                     /* forcesCheckpoints= */ raft.snapshotCount()
                                             <= engine.backendOpener()
                                                     .options()

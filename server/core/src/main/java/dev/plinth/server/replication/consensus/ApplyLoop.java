@@ -322,6 +322,15 @@ public final class ApplyLoop implements Agent {
         }
     }
 
+    /**
+     * Like {@link #checkpoint}, but leaves the work to the next ordinary turn, so that an inline
+     * turn may call it.
+     */
+    void checkpointBeforeNextEntry() {
+        isCheckpointDue = true;
+        waker.wake();
+    }
+
     /** Whether the log has all applied entries. If not, its next write wakes this loop. */
     private boolean isAllStoredOrWake() {
         return storedIndex.reachedOrWake(backend.consistentIndex());

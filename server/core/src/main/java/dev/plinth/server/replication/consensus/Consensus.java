@@ -582,6 +582,7 @@ public final class Consensus implements AutoCloseable {
                     @Override
                     public void appliedInline(long appliedIndex) {
                         logTruncator.trim(appliedIndex, raftLoop.raftAppliedIndex());
+                        logTruncator.limitReplay(appliedIndex);
                         settings.backlogQuota().refresh();
                         onActivity.run();
                     }

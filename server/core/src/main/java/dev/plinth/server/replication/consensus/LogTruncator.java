@@ -100,6 +100,7 @@ public final class LogTruncator {
      *     need them. If this member becomes the leader, it must send them from memory or from its
      *     files
      * @param fileBytesMax how much the files of the log may take
+     * @param replayBytesMax how much heap a start may need for the entries since the last snapshot
      * @param forcesCheckpoints whether a snapshot is taken as soon as it is due, by forcing a
      *     checkpoint
      */
@@ -110,6 +111,7 @@ public final class LogTruncator {
             LongSupplier catchUpBytes,
             LongSupplier spareBytes,
             LongSupplier fileBytesMax,
+            long replayBytesMax,
             boolean forcesCheckpoints) {}
 
     private final Settings settings;
@@ -120,6 +122,7 @@ public final class LogTruncator {
     private final SnapshotSequencer snapshotSequencer;
     private final Supplier<SortedMap<Long, ProgressStatus>> progress;
     private final CatchUpRetention retention = new CatchUpRetention();
+    private final ReplayLimit replayLimit;
     private final Log log;
 
     /** The applied index at the last trim. */
@@ -168,6 +171,11 @@ public final class LogTruncator {
         this.applyLoop = applyLoop;
         this.snapshotSequencer = snapshotSequencer;
         this.progress = progress;
+        this.replayLimit =
+                new ReplayLimit(
+                        settings.replayBytesMax(),
+                        snapshotSequencer.newestIndex(),
+                        memoryStorage.bytes());
         this.log = log;
         // The previous process may have stopped after lowering the version, before it took the
         // snapshot.
@@ -276,6 +284,20 @@ public final class LogTruncator {
     void restored(long index) {
         lastRestoreIndex = index;
         lastTrimIndex = index;
+        replayLimit.restored(index, applyLoop.appliedBytes());
+    }
+
+    /** Asks for a snapshot if a start would need much memory. This does not block. */
+    void limitReplay(long appliedIndex) {
+        ReplayLimit.Need need =
+                replayLimit.check(
+                        appliedIndex, applyLoop.appliedBytes(), snapshotSequencer.newestIndex());
+        if (need != ReplayLimit.Need.NOTHING) {
+            requestedSnapshotIndex = appliedIndex;
+        }
+        if (need == ReplayLimit.Need.SNAPSHOT_NOW) {
+            applyLoop.checkpointBeforeNextEntry();
+        }
     }
 
     /**

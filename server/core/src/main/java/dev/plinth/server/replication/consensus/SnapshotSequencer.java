@@ -17,12 +17,12 @@ import org.jspecify.annotations.Nullable;
 final class SnapshotSequencer implements LogTruncator.SnapshotFiles {
     private final LogTruncator.SnapshotFiles files;
 
-    // Guarded by this.
-    private long newestIndex;
+    /** Written with the lock held. Readers take no lock, because its holder waits for the disk. */
+    private volatile long newestIndex;
 
     /**
      * Whether the newest snapshot has a mark in the log but no file. That happens if the file was
-     * damaged, because a member renames such files at its start.
+     * damaged, because a member renames such files at its start. Guarded by this.
      */
     private boolean isNewestFileMissing;
 
@@ -38,7 +38,7 @@ final class SnapshotSequencer implements LogTruncator.SnapshotFiles {
         this.isNewestFileMissing = newestIndex > 0 && !files.has(newestTerm, newestIndex);
     }
 
-    synchronized long newestIndex() {
+    long newestIndex() {
         return newestIndex;
     }
 

@@ -8,6 +8,7 @@ import dev.plinth.raft.WireForm;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.memory.MemoryPlan;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.cluster.RaftMembers;
 import dev.plinth.walio.LogEntry;
@@ -230,7 +231,27 @@ public final class WalFiles {
                 from.index(),
                 "walSnaps-count",
                 marks.size());
+        warnIfReplayIsLarge(from);
         return WriteAheadLog.open(disk, clock, dir.wal(), from, requiredIndex, options());
+    }
+
+    /** etcd, or a member with more memory, can leave more entries than this heap holds. */
+    private void warnIfReplayIsLarge(SnapshotMark from) throws IOException {
+        long heapBytes = MemoryPlan.ofProcess().heapBytes();
+        long bytes = SnapshotMarks.entryBytesIfAbove(disk, dir.wal(), from, heapBytes / 2);
+        if (bytes > 0) {
+            // They should take half of the heap, which is a quarter of the memory.
+            log.warn(
+                    "the entries since the last snapshot may not fit into the heap",
+                    "entries-mib",
+                    bytes >> 20,
+                    "heap-mib",
+                    heapBytes >> 20,
+                    "remedy",
+                    "if this start fails with OutOfMemoryError, start once with "
+                            + Math.ceilDiv(8 * bytes, 1 << 20)
+                            + " MiB of memory");
+        }
     }
 
     /**

@@ -11,6 +11,7 @@ import dev.plinth.api.etcdserverpb.LeaseGrantRequest;
 import dev.plinth.api.etcdserverpb.LeaseGrpc;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.RangeRequest;
+import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.WatchCreateRequest;
 import dev.plinth.api.etcdserverpb.WatchGrpc;
 import dev.plinth.api.etcdserverpb.WatchRequest;
@@ -55,6 +56,27 @@ class AllPoolsIT {
 
     private interface Step {
         void run(int number) throws StatusException, InterruptedException;
+    }
+
+    /** These fill the log but not the database, so they cause no checkpoint. */
+    @ParameterizedTest
+    @EnumSource(names = {"MAIN_STORE", "KEYSPACE"})
+    void memberStartsAgainAfterLongWritesThatChangeNothing(Kind kind, @TempDir Path folder)
+            throws Exception {
+        TxnRequest.Builder failing = TxnRequest.newBuilder();
+        failing.addCompareBuilder().setKey(VALUE_KEY).setVersion(1);
+        failing.addSuccessBuilder().getRequestPutBuilder().setKey(VALUE_KEY).setValue(VALUE);
+        try (SmallServer server = new SmallServer(kind, folder)) {
+            server.setUp();
+            // An ordinary checkpoint can come by chance, but not in each round.
+            for (int round = 0; round < 3; round++) {
+                for (int i = 0; i < 80; i++) {
+                    assertThat(server.keys().txn(failing.build()).getSucceeded()).isFalse();
+                }
+                server.restart();
+            }
+            assertThat(server.put()).isTrue();
+        }
     }
 
     @ParameterizedTest

@@ -217,6 +217,7 @@ public final class OneMember implements AutoCloseable {
                                             () -> CATCH_UP_BYTES,
                                             () -> SPARE_BYTES,
                                             () -> Long.MAX_VALUE,
+                                            /* replayBytesMax= */ Long.MAX_VALUE,
                                             /* forcesCheckpoints= */ false)),
                             new Consensus.RecoveredLog(
                                     0, 0, log.durableState(), log.durableEntries(), peers),
