@@ -44,6 +44,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -67,6 +68,19 @@ class PausingReceiversIT {
     private static final long CALL_MINUTES = 3;
     private static final int TLS_RECORD_BYTES = 16 << 10;
     private static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
+
+    /**
+     * The total size of the values that only make the snapshot long. A member can queue several
+     * megabytes of a snapshot before the handshake ends, and its socket takes as many more. Only
+     * the rest can be written while TLS holds earlier bytes, so it must fill the socket many times.
+     */
+    private static final int PADDING_MEBIBYTES = 32;
+
+    /** Sorts after the writers' keys. */
+    private static final String PADDING_PREFIX = "padding/";
+
+    private static final Pattern BROKEN_CONNECTION =
+            Pattern.compile("lost TCP streaming|malformed request|failed to save");
 
     @TempDir Path dir;
 
@@ -106,6 +120,7 @@ class PausingReceiversIT {
             start(node, all);
         }
         first.forEach(node -> node.process().awaitReady());
+        List<PutRequest> padding = putPadding(first.getFirst());
         List<Writer> writers = new ArrayList<>();
         for (int i = 0; i < WRITERS; i++) {
             writers.add(new Writer(i));
@@ -127,15 +142,43 @@ class PausingReceiversIT {
         for (Future<List<Event>> watcher : watchers) {
             assertMatchesHistory(watcher.get(CALL_MINUTES, TimeUnit.MINUTES));
         }
+        assertHasPadding(late, padding);
         assertSnapshotIsWhole(late);
         assertCtlReads(writers, late);
-        // Members repeat what a broken connection has lost, so the data alone would not show it.
-        for (ClusterNode node : all) {
-            assertThat(node.process().log())
-                    .filteredOn(line ->
-                            line.matches(
-                                    ".*(lost TCP streaming|malformed request|failed to save).*"))
-                    .isEmpty();
+        all.forEach(PausingReceiversIT::assertNoConnectionBroke);
+    }
+
+    /** Members repeat what a broken connection has lost, so the data alone would not show it. */
+    private static void assertNoConnectionBroke(ClusterNode node) {
+        assertThat(node.process().log().stream().filter(BROKEN_CONNECTION.asPredicate()))
+                .as("broken connections of %s, with seed %d", node, SEED)
+                .isEmpty();
+    }
+
+    private List<PutRequest> putPadding(ClusterNode node) {
+        Random random = new Random(seeds.nextLong());
+        byte[] value = new byte[1 << 20];
+        List<PutRequest> puts = new ArrayList<>();
+        for (int i = 0; i < PADDING_MEBIBYTES; i++) {
+            random.nextBytes(value);
+            PutRequest put =
+                    PutRequest.newBuilder()
+                            .setKey(ByteString.copyFromUtf8(PADDING_PREFIX + i))
+                            .setValue(ByteString.copyFrom(value))
+                            .build();
+            var _ = node.keys().withDeadline(deadline()).withWaitForReady().put(put);
+            puts.add(put);
+        }
+        return puts;
+    }
+
+    private static void assertHasPadding(ClusterNode node, List<PutRequest> puts) {
+        for (PutRequest put : puts) {
+            RangeRequest get = RangeRequest.newBuilder().setKey(put.getKey()).build();
+            KeyValue pair = node.keys().withDeadline(deadline()).range(get).getKvs(0);
+            assertThat(pair.getValue().equals(put.getValue()))
+                    .as("the value of %s, with seed %d", put.getKey().toStringUtf8(), SEED)
+                    .isTrue();
         }
     }
 
@@ -206,6 +249,8 @@ class PausingReceiversIT {
                 writer -> {
                     while (!ready.isDone()) {
                         writer.read(members);
+                        // If each attempt to send the snapshot breaks, the member is never ready.
+                        assertNoConnectionBroke(node);
                     }
                 });
         var _ = ready.get();
@@ -300,13 +345,13 @@ class PausingReceiversIT {
                         .withWaitForReady()
                         .withMaxInboundMessageSize(Integer.MAX_VALUE)
                         .watch();
-        WatchCreateRequest.Builder everything =
+        WatchCreateRequest.Builder writersKeys =
                 WatchCreateRequest.newBuilder()
                         .setKey(ZERO)
-                        .setRangeEnd(ZERO)
+                        .setRangeEnd(ByteString.copyFromUtf8(PADDING_PREFIX))
                         .setStartRevision(1)
                         .setPrevKv(true);
-        var _ = stream.write(WatchRequest.newBuilder().setCreateRequest(everything).build());
+        var _ = stream.write(WatchRequest.newBuilder().setCreateRequest(writersKeys).build());
         List<Event> events = new ArrayList<>();
         while (events.size() < 2 * WRITERS * PUTS_PER_PHASE) {
             events.addAll(stream.read().getEventsList());
