@@ -7,7 +7,6 @@ import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.policy.ChargingWatchLimiter;
 import dev.plinth.server.rpc.Call;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
@@ -34,17 +33,7 @@ final class TenantWatchLimiter extends ChargingWatchLimiter {
     /** This many responses without events may wait on a stream although the budget is full. */
     private static final int RESPONSES_MAX_WHEN_FULL = 4;
 
-    /**
-     * A connection gets no long message from the reserve while its unread long messages exceed an
-     * eighth of the budget.
-     */
-    private static final int CONNECTION_BUDGET_DIVISOR = 8;
-
     private final OvercommitPool.Account overcommit;
-    private final ConnectionBacklog connection;
-
-    /** The charge for unread long messages, which also counts for the connection. */
-    private final AtomicLong unreadLongBytes = new AtomicLong();
 
     /** The loan of a message that is sent but not read, if there is one. */
     private final AtomicReference<@Nullable Grant> unreadLoan = new AtomicReference<>();
@@ -55,8 +44,12 @@ final class TenantWatchLimiter extends ChargingWatchLimiter {
             MemoryBudget memory,
             OvercommitPool.Account overcommit,
             Runnable retry) {
-        super(memory, retry, /* weight= */ 1, /* hasShortQueue= */ call.keepQueueShort());
-        this.connection = connection;
+        super(
+                memory,
+                connection,
+                retry,
+                /* weight= */ 1,
+                /* hasShortQueue= */ call.keepQueueShort());
         this.overcommit = overcommit;
     }
 
@@ -82,8 +75,7 @@ final class TenantWatchLimiter extends ChargingWatchLimiter {
         if (!isLong(bytes)) {
             return fitOrBorrow(withPrevKv ? bytes + prevKvBytesMaxWhenFull(bytes) : bytes);
         }
-        if (!connection.hasRoomOrAddWaiter(
-                memory.callBytesMax() / CONNECTION_BUDGET_DIVISOR, retry)) {
+        if (!hasConnectionRoom()) {
             return null;
         }
         if (memory.backlog().hasReserve(retry)) {
@@ -99,23 +91,6 @@ final class TenantWatchLimiter extends ChargingWatchLimiter {
     private @Nullable Grant borrow(long bytes) {
         OvercommitPool.Loan loan = overcommit.tryBorrow(bytes, retry);
         return loan == null ? null : loan::repay;
-    }
-
-    /**
-     * Returns how much the previous key-value pairs may add to a message. Short events need no
-     * reserve, so they must stay short while the budget is full.
-     */
-    @Override
-    public int prevKvBytesMax(WatchEvents events, int usualBytes) {
-        long bytes = events.encodedBytes();
-        return !isLong(bytes) && !memory.backlog().fits(usualBytes)
-                ? prevKvBytesMaxWhenFull(bytes)
-                : usualBytes;
-    }
-
-    private static int prevKvBytesMaxWhenFull(long bytes) {
-        long added = PREV_KV_RATIO_MAX * Math.max(bytes, TINY_BYTES_MAX);
-        return (int) Math.min(added, SHORT_BYTES_MAX - bytes);
     }
 
     @Override
@@ -134,22 +109,13 @@ final class TenantWatchLimiter extends ChargingWatchLimiter {
                 || memory.backlog().fits(RESPONSE_OVERHEAD_BYTES);
     }
 
-    @Override
-    public void queued(long bytes) {
-        if (isLong(bytes)) {
-            connection.add(bytes);
-        }
-    }
-
     /**
      * Releases a message's loan, or keeps it until {@link #onClientRead} if the client has unread
      * messages.
      */
     @Override
     public void dequeued(long bytes, Grant grant) {
-        if (isLong(bytes)) {
-            connection.remove(bytes);
-        }
+        super.dequeued(bytes, grant);
         if (!grant.equals(Grant.FREE)) {
             replaceLoan(grant);
             if (!isStalled()) {
@@ -166,14 +132,6 @@ final class TenantWatchLimiter extends ChargingWatchLimiter {
     }
 
     @Override
-    protected void onUnread(long bytes) {
-        if (isLong(bytes)) {
-            connection.add(bytes);
-            unreadLongBytes.addAndGet(bytes);
-        }
-    }
-
-    @Override
     protected long roomToSendAhead() {
         return QUEUE_BYTES;
     }
@@ -181,13 +139,11 @@ final class TenantWatchLimiter extends ChargingWatchLimiter {
     @Override
     public void onClientRead() {
         super.onClientRead();
-        connection.remove(unreadLongBytes.getAndSet(0));
         replaceLoan(null);
     }
 
     @Override
     public void close() {
-        connection.removeWaiter(retry);
         overcommit.forget(retry);
         super.close();
     }

@@ -29,6 +29,7 @@ public final class ClientBacklog {
     private final AtomicLong watchBytes = new AtomicLong();
     private final AtomicLong readBytes = new AtomicLong();
     private final Set<Runnable> waiters = ConcurrentHashMap.newKeySet();
+    private final Set<Runnable> checkTasks = ConcurrentHashMap.newKeySet();
     private final AtomicInteger secondsWithoutReserve = new AtomicInteger();
     private volatile boolean countsWhole;
 
@@ -78,16 +79,19 @@ public final class ClientBacklog {
      * quarter.
      */
     public boolean tryCharge(Use use, long bytes) {
-        if (!memory.isBounded()) {
-            return true;
-        }
-        long all = memory.callBytesMax();
-        if (usedBytes() + bytes > Math.min(all / BUDGET_DIVISOR, all - responseBytes())) {
+        if (!fitsQuarter(bytes)) {
             memory.countRefusal(use);
             return false;
         }
         charge(use, bytes);
         return true;
+    }
+
+    /** Whether {@link #tryCharge} would succeed. */
+    public boolean fitsQuarter(long bytes) {
+        long all = memory.callBytesMax();
+        return !memory.isBounded()
+                || usedBytes() + bytes <= Math.min(all / BUDGET_DIVISOR, all - responseBytes());
     }
 
     /**
@@ -151,34 +155,45 @@ public final class ClientBacklog {
         waiters.remove(waiter);
     }
 
-    boolean hasWaiters() {
+    /** Runs a task once, with the budget's next check. That comes within a second. */
+    public void runAtNextCheck(Runnable task) {
+        checkTasks.add(task);
+        memory.scheduleCheck();
+    }
+
+    boolean needsCheck() {
+        return hasWaiters() || !checkTasks.isEmpty();
+    }
+
+    private boolean hasWaiters() {
         return !waiters.isEmpty();
     }
 
     void secondPassed() {
+        runOnce(checkTasks);
         // The limit may have grown without any release.
         wakeWaitersIfRoom();
         if (hasWaiters() && secondsWithoutReserve.incrementAndGet() >= STUCK_SECONDS) {
-            runWaiters();
+            runOnce(waiters);
         }
     }
 
     private void wakeWaitersIfRoom() {
         if ((hasWaiters() || secondsWithoutReserve.get() > 0) && isBelowHalf()) {
             secondsWithoutReserve.set(0);
-            runWaiters();
+            runOnce(waiters);
         }
     }
 
-    private void runWaiters() {
-        for (Runnable waiter : List.copyOf(waiters)) {
-            if (waiters.remove(waiter)) {
-                waiter.run();
+    private static void runOnce(Set<Runnable> tasks) {
+        for (Runnable task : List.copyOf(tasks)) {
+            if (tasks.remove(task)) {
+                task.run();
             }
         }
     }
 
-    private boolean isBelowHalf() {
+    public boolean isBelowHalf() {
         return usedBytes() <= memory.callBytesMax() / 2;
     }
 }

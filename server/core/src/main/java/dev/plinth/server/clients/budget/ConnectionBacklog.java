@@ -5,9 +5,9 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Counts the bytes of large watch messages (see {@code TenantWatchLimiter}) that one connection's
+ * Counts the bytes of long watch messages (see {@code ChargingWatchLimiter}) that one connection's
  * client has not read yet, whether they are queued or already sent. While the count is above a
- * limit, a keyspace's watch streams on that connection register here and wait. Any thread.
+ * limit, the watch streams on that connection register here and wait. Any thread.
  */
 public final class ConnectionBacklog {
     private final Set<Runnable> waiters = new LinkedHashSet<>();

@@ -333,7 +333,7 @@ public final class MemoryBudget {
     private boolean needsCheck() {
         return !arrivingRequests.isEmpty()
                 || waitingCalls() > 0
-                || backlog.hasWaiters()
+                || backlog.needsCheck()
                 || connections.mayHaveToGiveWay()
                 || evictor.hasHolders();
     }

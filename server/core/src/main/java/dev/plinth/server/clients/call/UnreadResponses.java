@@ -63,7 +63,7 @@ public final class UnreadResponses {
 
     /**
      * A separate count of the connection's other unread watch messages, which are not sent in
-     * parts. Only keyspaces use it.
+     * parts.
      */
     public ConnectionBacklog watchBacklog() {
         return watchBacklog;

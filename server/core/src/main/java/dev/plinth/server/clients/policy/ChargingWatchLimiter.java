@@ -1,5 +1,7 @@
 package dev.plinth.server.clients.policy;
 
+import dev.plinth.mvcc.watch.WatchEvents;
+import dev.plinth.server.clients.budget.ConnectionBacklog;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.rpc.Call;
@@ -11,8 +13,11 @@ import java.util.concurrent.atomic.AtomicLong;
  * only the messages that it sends then are charged. A subclass decides which events have to wait,
  * by whether they are tiny (up to 1 KiB), short (up to 16 KiB) or long.
  *
- * <p>Any thread. A message that leaves room in its send queue costs no lock, atomic operation or
- * allocation here.
+ * <p>Long messages also count for their connection, while they are queued and while they are
+ * unread. So one client that has stopped reading leaves the backlog's reserve to others.
+ *
+ * <p>Any thread. A short message that leaves room in its send queue costs no lock, atomic operation
+ * or allocation here.
  */
 public abstract class ChargingWatchLimiter implements WatchLimiter {
     /**
@@ -30,6 +35,12 @@ public abstract class ChargingWatchLimiter implements WatchLimiter {
      */
     protected static final int QUEUE_BYTES = 32 << 10;
 
+    /**
+     * A connection gets no long message from the reserve while its long messages exceed an eighth
+     * of the budget.
+     */
+    private static final int CONNECTION_BUDGET_DIVISOR = 8;
+
     protected final MemoryBudget memory;
 
     /** Runs when {@link #tryReserve} may succeed again. */
@@ -40,13 +51,23 @@ public abstract class ChargingWatchLimiter implements WatchLimiter {
 
     private final boolean hasShortQueue;
     private final AtomicLong unreadBytes = new AtomicLong();
+    private final ConnectionBacklog connection;
+
+    /** The part of {@link #unreadBytes} that also counts for the connection. */
+    private final AtomicLong unreadLongBytes = new AtomicLong();
+
     private volatile boolean isClosed;
 
     /**
      * @param hasShortQueue the result of {@link Call#keepQueueShort}, or false if it was not called
      */
     protected ChargingWatchLimiter(
-            MemoryBudget memory, Runnable retry, int weight, boolean hasShortQueue) {
+            MemoryBudget memory,
+            ConnectionBacklog connection,
+            Runnable retry,
+            int weight,
+            boolean hasShortQueue) {
+        this.connection = connection;
         this.memory = memory;
         this.retry = retry;
         this.weight = weight;
@@ -57,8 +78,49 @@ public abstract class ChargingWatchLimiter implements WatchLimiter {
         return bytes > SHORT_BYTES_MAX;
     }
 
-    /** Reports that a message is now charged with these bytes, until {@link #onClientRead}. */
-    protected abstract void onUnread(long bytes);
+    /** Whether the connection may use the reserve. If not, {@link #retry} runs once it may. */
+    protected final boolean hasConnectionRoom() {
+        return connection.hasRoomOrAddWaiter(
+                memory.callBytesMax() / CONNECTION_BUDGET_DIVISOR, retry);
+    }
+
+    /**
+     * Returns how much the previous key-value pairs may add to a message. Short events need no
+     * reserve, so they must stay short while the budget is full.
+     */
+    @Override
+    public final int prevKvBytesMax(WatchEvents events, int usualBytes) {
+        long bytes = events.encodedBytes();
+        return !isLong(bytes) && !memory.backlog().fits(usualBytes)
+                ? prevKvBytesMaxWhenFull(bytes)
+                : usualBytes;
+    }
+
+    protected static int prevKvBytesMaxWhenFull(long bytes) {
+        long added = PREV_KV_RATIO_MAX * Math.max(bytes, TINY_BYTES_MAX);
+        return (int) Math.min(added, SHORT_BYTES_MAX - bytes);
+    }
+
+    @Override
+    public final void queued(long bytes) {
+        if (isLong(bytes)) {
+            connection.add(bytes);
+        }
+    }
+
+    @Override
+    public void dequeued(long bytes, Grant grant) {
+        if (isLong(bytes)) {
+            connection.remove(bytes);
+        }
+    }
+
+    protected final boolean hasLongUnread() {
+        return unreadLongBytes.get() > 0;
+    }
+
+    /** Reports that a message is now charged, until {@link #onClientRead}. */
+    protected void onUnread() {}
 
     /** How much room the backlog must have so that the stream {@link #maySendAhead}. */
     protected abstract long roomToSendAhead();
@@ -71,7 +133,11 @@ public abstract class ChargingWatchLimiter implements WatchLimiter {
         long chargedBytes = weight * bytes;
         memory.backlog().charge(Use.WATCHES, chargedBytes);
         unreadBytes.addAndGet(chargedBytes);
-        onUnread(chargedBytes);
+        if (isLong(chargedBytes)) {
+            connection.add(chargedBytes);
+            unreadLongBytes.addAndGet(chargedBytes);
+        }
+        onUnread();
         if (isClosed) {
             // No client will read from a closed stream, so release the charge at once.
             onClientRead();
@@ -96,11 +162,13 @@ public abstract class ChargingWatchLimiter implements WatchLimiter {
     @Override
     public void onClientRead() {
         memory.backlog().release(Use.WATCHES, unreadBytes.getAndSet(0));
+        connection.remove(unreadLongBytes.getAndSet(0));
     }
 
     @Override
     public void close() {
         isClosed = true;
+        connection.removeWaiter(retry);
         memory.backlog().forgetWaiter(retry);
         onClientRead();
     }

@@ -79,7 +79,7 @@ public final class MainStorePolicy implements ClientPolicy {
 
     @Override
     public WatchLimiter newWatchLimiter(Call call, ConnectionBacklog connection, Runnable retry) {
-        return watches.newLimiter(call, /* isJson= */ call.isLocal(), retry);
+        return watches.newLimiter(call, connection, /* isJson= */ call.isLocal(), retry);
     }
 
     @Override

@@ -1,12 +1,16 @@
 package dev.plinth.server.clients.policy;
 
 import dev.plinth.mvcc.watch.WatchEvents;
+import dev.plinth.server.clients.budget.ClientBacklog;
+import dev.plinth.server.clients.budget.ConnectionBacklog;
 import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.PauseDetector;
 import dev.plinth.server.rpc.Call;
 import io.grpc.Status;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
@@ -16,11 +20,12 @@ import org.jspecify.annotations.Nullable;
  * not read.
  *
  * <p>{@link ChargingWatchLimiter} charges them to the backlog. Long messages wait while the backlog
- * exceeds half of the budget, and short ones while it exceeds all of it. If that lasts for seconds,
- * stalled streams are ended, and their clients can resume them. So a client that has paused is left
- * alone as long as it harms nobody.
+ * exceeds half of the budget, or a quarter if their connection has its share already. Short ones
+ * wait while it exceeds all of the budget. That is a <i>shortage</i>. If it lasts for seconds, the
+ * streams of paused clients are ended, and these can resume them. So a client that has paused is
+ * left alone as long as it harms nobody.
  *
- * <p>Any thread. A message that leaves room in its send queue takes no lock here.
+ * <p>Any thread. A short message that leaves room in its send queue takes no lock here.
  */
 public final class MainWatchLimits {
     /**
@@ -32,17 +37,33 @@ public final class MainWatchLimits {
     /** A message for the JSON gateway is held as it is, as text, and in a buffer of the socket. */
     private static final int JSON_WEIGHT = 4;
 
+    /** Streams are ended only after a shortage has lasted this long. */
+    private static final int SHORTAGE_SECONDS_MIN = 5;
+
+    /**
+     * A shortage is over if no stream was refused for this long. A stream that is woken needs some
+     * time to read its events again.
+     */
+    private static final int CALM_SECONDS = 3;
+
     private static final Status ENDED =
             Status.UNAVAILABLE.withDescription(
                     "etcdserver: the client has stopped reading events, and other watches wait for"
                             + " their memory");
 
     private final MemoryBudget budget;
-    private final Runnable endStalledTask = this::endStalledIfStuck;
+    private final Runnable checkTask = this::checkShortage;
     private final AtomicInteger usualQueues = new AtomicInteger();
 
     /** The stream that has been stalled for longest is the first. Guarded by its own lock. */
     private final Set<Stream> stalled = new LinkedHashSet<>();
+
+    /** The streams that were refused since the last check. */
+    private final Set<Stream> refused = ConcurrentHashMap.newKeySet();
+
+    // Only the budget's check writes these.
+    private volatile int shortageSeconds;
+    private int calmSeconds;
 
     MainWatchLimits(MemoryBudget budget) {
         this.budget = budget;
@@ -51,40 +72,49 @@ public final class MainWatchLimits {
     /**
      * @param retry runs when {@link WatchLimiter#tryReserve} may succeed again
      */
-    WatchLimiter newLimiter(Call call, boolean isJson, Runnable retry) {
+    WatchLimiter newLimiter(
+            Call call, ConnectionBacklog connection, boolean isJson, Runnable retry) {
         long usualQueuesMax =
                 budget.callBytesMax() / QUEUE_BUDGET_DIVISOR / ChargingWatchLimiter.QUEUE_BYTES;
         boolean hasShortQueue = usualQueues.get() >= usualQueuesMax && call.keepQueueShort();
-        return new Stream(call, retry, isJson ? JSON_WEIGHT : 1, hasShortQueue);
+        return new Stream(call, connection, retry, isJson ? JSON_WEIGHT : 1, hasShortQueue);
     }
 
-    /**
-     * Ends all streams with a long unread message, because those were sent before the wait began.
-     * Of the others, it ends the oldest until there is room.
-     */
-    private void endStalledIfStuck() {
-        if (!budget.backlog().isReserveStuck()) {
+    /** Runs once a second during a shortage. */
+    private void checkShortage() {
+        List<Stream> waiting = List.copyOf(refused);
+        waiting.forEach(refused::remove);
+        calmSeconds = waiting.isEmpty() ? calmSeconds + 1 : 0;
+        if (calmSeconds >= CALM_SECONDS) {
+            shortageSeconds = 0;
             return;
         }
-        List<Stream> streams;
+        int seconds = shortageSeconds + 1;
+        shortageSeconds = seconds;
+        budget.backlog().runAtNextCheck(checkTask);
+        List<Stream> holders;
         synchronized (stalled) {
-            streams = List.copyOf(stalled);
+            holders = List.copyOf(stalled);
         }
-        for (Stream stream : streams) {
-            if (stream.hasLongUnread || budget.backlog().isReserveStuck()) {
-                stream.call.runLater(stream::endIfStalled);
-                stream.onClientRead();
-            }
-        }
+        holders.forEach(Stream::queueCheck);
+        waiting.forEach(stream -> stream.retry.run());
     }
 
     private final class Stream extends ChargingWatchLimiter {
         private final Call call;
         private final AtomicBoolean countsAsUsualQueue;
-        private volatile boolean hasLongUnread;
+        private volatile boolean isCheckQueued;
 
-        Stream(Call call, Runnable retry, int weight, boolean hasShortQueue) {
-            super(budget, retry, weight, hasShortQueue);
+        /** Created at the first check after the client has last read everything. */
+        private volatile @Nullable PauseDetector pause;
+
+        Stream(
+                Call call,
+                ConnectionBacklog connection,
+                Runnable retry,
+                int weight,
+                boolean hasShortQueue) {
+            super(budget, connection, retry, weight, hasShortQueue);
             this.call = call;
             this.countsAsUsualQueue = new AtomicBoolean(!hasShortQueue);
             if (!hasShortQueue) {
@@ -101,30 +131,27 @@ public final class MainWatchLimits {
 
         @Override
         public @Nullable Grant tryReserve(long bytes, boolean withPrevKv) {
-            if (bytes <= TINY_BYTES_MAX
-                    || (!isLong(bytes) && memory.backlog().fits(bytes))
-                    || memory.backlog().hasReserve(retry)) {
+            if (bytes <= TINY_BYTES_MAX || hasRoomFor(bytes, withPrevKv)) {
                 return Grant.FREE;
             }
-            if (memory.backlog().isReserveStuck()) {
-                // The caller holds locks, and the release of memory wakes other streams.
-                call.runLater(endStalledTask);
-            }
+            refused.add(this);
+            memory.backlog().runAtNextCheck(checkTask);
             return null;
         }
 
-        /** Previous pairs are charged only once they are sent, so keep them short in a shortage. */
-        @Override
-        public int prevKvBytesMax(WatchEvents events, int defaultBytesMax) {
-            return isLong(events.encodedBytes()) || memory.backlog().fits(defaultBytesMax)
-                    ? defaultBytesMax
-                    : SHORT_BYTES_MAX;
+        private boolean hasRoomFor(long bytes, boolean withPrevKv) {
+            ClientBacklog backlog = memory.backlog();
+            if (isLong(bytes)) {
+                return backlog.fitsQuarter(bytes)
+                        || (hasConnectionRoom() && backlog.hasReserve(retry));
+            }
+            return backlog.fits(withPrevKv ? bytes + prevKvBytesMaxWhenFull(bytes) : bytes)
+                    || backlog.hasReserve(retry);
         }
 
         @Override
-        protected void onUnread(long bytes) {
+        protected void onUnread() {
             synchronized (stalled) {
-                hasLongUnread = isLong(bytes);
                 stalled.add(this);
             }
         }
@@ -141,12 +168,35 @@ public final class MainWatchLimits {
             synchronized (stalled) {
                 stalled.remove(this);
             }
+            pause = null;
             super.onClientRead();
         }
 
-        private void endIfStalled() {
-            if (!call.isReady()) {
+        /** Checks that pile up on a busy loop would see no progress, so only one is queued. */
+        private void queueCheck() {
+            if (!isCheckQueued) {
+                isCheckQueued = true;
+                call.runLater(this::endIfPaused);
+            }
+        }
+
+        /**
+         * All paused streams with a long message are ended, because it was sent before the wait
+         * began. Of the others, only so many are ended that there is room.
+         */
+        private void endIfPaused() {
+            isCheckQueued = false;
+            PauseDetector detector = pause;
+            if (detector == null) {
+                detector = new PauseDetector(call);
+                pause = detector;
+            }
+            detector.secondPassed();
+            if (detector.hasPaused()
+                    && shortageSeconds >= SHORTAGE_SECONDS_MIN
+                    && (hasLongUnread() || !memory.backlog().isBelowHalf())) {
                 call.evict(ENDED);
+                onClientRead();
             }
         }
 
@@ -155,6 +205,7 @@ public final class MainWatchLimits {
             if (countsAsUsualQueue.getAndSet(false)) {
                 usualQueues.decrementAndGet();
             }
+            refused.remove(this);
             super.close();
         }
     }

@@ -3,10 +3,15 @@ package dev.plinth.server.clients.policy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.api.etcdserverpb.WatchGrpc;
+import dev.plinth.mvcc.watch.SomeEvents;
+import dev.plinth.mvcc.watch.WatchEvents;
+import dev.plinth.server.clients.budget.ConnectionBacklog;
 import dev.plinth.server.clients.budget.MemoryBudget;
+import dev.plinth.server.clients.budget.MemoryBudget.Use;
 import dev.plinth.server.clients.call.FakeCall;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 
 final class MainWatchLimitsTest {
@@ -21,7 +26,15 @@ final class MainWatchLimitsTest {
     private final class Stream {
         final FakeCall call = new FakeCall(WatchGrpc.getWatchMethod());
         int retries;
-        final WatchLimiter limiter = limits.newLimiter(call, /* isJson= */ false, () -> retries++);
+        final WatchLimiter limiter;
+
+        Stream() {
+            this(new ConnectionBacklog());
+        }
+
+        Stream(ConnectionBacklog connection) {
+            limiter = limits.newLimiter(call, connection, /* isJson= */ false, () -> retries++);
+        }
 
         boolean mayQueue(int bytes) {
             return limiter.tryReserve(bytes, /* withPrevKv= */ false) != null;
@@ -30,8 +43,12 @@ final class MainWatchLimitsTest {
 
     /** Opens streams that each leave one message unread, until the next one has to wait. */
     private List<Stream> fillWith(int bytes) {
+        return fillWith(bytes, Stream::new);
+    }
+
+    private List<Stream> fillWith(int bytes, Supplier<Stream> streams) {
         List<Stream> unread = new ArrayList<>();
-        for (Stream next = new Stream(); next.mayQueue(bytes); next = new Stream()) {
+        for (Stream next = streams.get(); next.mayQueue(bytes); next = streams.get()) {
             next.call.isReady = false;
             next.limiter.sent(next.call, bytes);
             unread.add(next);
@@ -40,8 +57,10 @@ final class MainWatchLimitsTest {
         return unread;
     }
 
-    private void pass(int seconds) {
+    /** Lets seconds pass in which a stream is refused. */
+    private void waitFor(int seconds, Stream waiting, int bytes) {
         for (int i = 0; i < seconds; i++) {
+            assertThat(waiting.mayQueue(bytes)).isFalse();
             memory.secondPassed();
         }
     }
@@ -76,12 +95,10 @@ final class MainWatchLimitsTest {
     void pausedClientsAreEndedOnlyAfterAnotherHasWaitedForSeconds() {
         List<Stream> unread = fillWith(LONG);
         Stream waiting = new Stream();
-        pass(2);
-        assertThat(waiting.mayQueue(LONG)).isFalse();
+        waitFor(4, waiting, LONG);
         assertThat(unread).noneMatch(stream -> stream.call.isCancelled());
 
-        pass(3);
-        assertThat(waiting.mayQueue(LONG)).isFalse();
+        waitFor(1, waiting, LONG);
         assertThat(unread).allMatch(each -> each.call.isCancelled());
         assertThat(waiting.mayQueue(LONG)).isTrue();
         assertThat(waiting.call.isCancelled()).isFalse();
@@ -90,13 +107,65 @@ final class MainWatchLimitsTest {
     @Test
     void onlyTheOldestStreamsWithShortMessagesAreEnded() {
         List<Stream> unread = fillWith(SHORT);
-        pass(5);
         Stream waiting = new Stream();
-        assertThat(waiting.mayQueue(SHORT)).isFalse();
+        waitFor(5, waiting, SHORT);
 
         assertThat(unread.getFirst().call.isCancelled()).isTrue();
         assertThat(unread.getLast().call.isCancelled()).isFalse();
         assertThat(waiting.mayQueue(SHORT)).isTrue();
+    }
+
+    @Test
+    void slowReadersKeepTheirStreams() {
+        List<Stream> slow = fillWith(LONG);
+        Stream waiting = new Stream();
+        for (int second = 0; second < 20; second++) {
+            slow.forEach(stream -> stream.call.takenBytes += 64 << 10);
+            waitFor(1, waiting, LONG);
+        }
+        assertThat(slow).noneMatch(stream -> stream.call.isCancelled());
+    }
+
+    @Test
+    void pausedClientsStayOnceNobodyWaits() {
+        List<Stream> unread = fillWith(LONG);
+        for (int second = 0; second < 20; second++) {
+            memory.secondPassed();
+        }
+        assertThat(unread).noneMatch(stream -> stream.call.isCancelled());
+    }
+
+    @Test
+    void oneConnectionLeavesTheReserveToOthers() {
+        ConnectionBacklog connection = new ConnectionBacklog();
+        var _ = fillWith(LONG, () -> new Stream(connection));
+        assertThat(new Stream().mayQueue(LONG)).isTrue();
+    }
+
+    @Test
+    void queuedMessagesCountForTheirConnection() {
+        ConnectionBacklog connection = new ConnectionBacklog();
+        memory.backlog().charge(Use.WATCHES, 2 * LONG);
+        new Stream(connection).limiter.queued(2 * LONG);
+        assertThat(new Stream(connection).mayQueue(LONG)).isFalse();
+        assertThat(new Stream().mayQueue(LONG)).isTrue();
+    }
+
+    @Test
+    void streamGetsPastThePausedOnesOfItsConnection() {
+        ConnectionBacklog connection = new ConnectionBacklog();
+        var _ = fillWith(LONG, () -> new Stream(connection));
+        Stream waiting = new Stream(connection);
+        waitFor(5, waiting, LONG);
+        assertThat(waiting.mayQueue(LONG)).isTrue();
+    }
+
+    @Test
+    void tinyEventGetsOnlyAShortPreviousPairInAShortage() {
+        WatchEvents tiny = SomeEvents.deletion(10);
+        assertThat(new Stream().limiter.prevKvBytesMax(tiny, 64 << 10)).isEqualTo(64 << 10);
+        var _ = fillWith(SHORT);
+        assertThat(new Stream().limiter.prevKvBytesMax(tiny, 64 << 10)).isEqualTo(2 << 10);
     }
 
     @Test

@@ -52,6 +52,12 @@ final class WatchSender {
      */
     private static final int CONNECTION_BUDGET_DIVISOR = 4;
 
+    /**
+     * A part has its own memory. The limiter still charges this much of an unread one, so that it
+     * knows of the stream: other streams of the connection wait for it, and hold events meanwhile.
+     */
+    private static final int PART_CHARGE_BYTES = 32 << 10;
+
     private final Call call;
     private final LocalMember member;
     private final KeyValueStore store;
@@ -208,6 +214,7 @@ final class WatchSender {
         boolean hasMore = part.to() < message.events().size();
         List<byte[]> encoded = part.read(message.events(), store);
         sendFragment(message, hasMore && message.options().allowsFragments, encoded);
+        limiter.sent(call, Math.min(part.bytes(), PART_CHARGE_BYTES));
         times.recordSend(WatchSendTimes.Kind.EVENTS, encoded.size(), begunNanos);
         return hasMore ? partOf(message, part.to(), store) : null;
     }
