@@ -65,7 +65,6 @@ final class SnapshotUpload implements WritableByteChannel {
     private final SnapshotPace pace;
 
     // Guarded by the lock. Most are set by the event loop.
-    private boolean isWritable = true;
     private boolean isClosed;
     private int status;
 
@@ -144,7 +143,6 @@ final class SnapshotUpload implements WritableByteChannel {
     }
 
     private void send(ByteBuf piece) throws IOException {
-
         try {
             awaitReadyToSend(piece.readableBytes());
         } catch (IOException e) {
@@ -160,7 +158,9 @@ final class SnapshotUpload implements WritableByteChannel {
         lock.lock();
         try {
             long stallLeft = STALL_TIMEOUT_NANOS;
-            while (!isWritable && !isClosed) {
+            // Ask the channel. Its event would come late from a busy loop, and pieces would pile
+            // up.
+            while (!channel.isWritable() && !isClosed) {
                 if (stallLeft <= 0) {
                     throw new IOException("the receiver accepted no data for five seconds");
                 }
@@ -276,25 +276,24 @@ final class SnapshotUpload implements WritableByteChannel {
 
         @Override
         public void channelWritabilityChanged(ChannelHandlerContext context) {
-            updateState(context.channel().isWritable(), /* closeReason= */ null);
+            updateState(/* closeReason= */ null);
         }
 
         @Override
         public void channelInactive(ChannelHandlerContext context) {
-            updateState(/* writable= */ false, "connection closed");
+            updateState("connection closed");
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            updateState(/* writable= */ false, HandshakeErrors.ofConnection(cause));
+            updateState(HandshakeErrors.ofConnection(cause));
             var _ = context.close();
         }
 
         /** Updates the state of the connection and wakes the writing thread. */
-        private void updateState(boolean writable, @Nullable String closeReason) {
+        private void updateState(@Nullable String closeReason) {
             lock.lock();
             try {
-                isWritable = writable;
                 if (closeReason != null && !isClosed) {
                     isClosed = true;
                     failure = closeReason;
