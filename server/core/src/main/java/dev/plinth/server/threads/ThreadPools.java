@@ -2,8 +2,10 @@ package dev.plinth.server.threads;
 
 import dev.plinth.server.lifecycle.RunningParts;
 import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadFactory;
@@ -68,6 +70,20 @@ public final class ThreadPools {
                         TimeUnit.SECONDS,
                         new ArrayBlockingQueue<>(PASSWORDS_WAITING_MAX),
                         longSliceThreads("password-")));
+    }
+
+    /**
+     * One thread for building pages. It ends after a second without work, so it needs no shutdown.
+     */
+    public static Executor newPageThread() {
+        ThreadFactory threads = Thread.ofPlatform().daemon().name("pages").factory();
+        return new ThreadPoolExecutor(
+                /* corePoolSize= */ 0,
+                /* maximumPoolSize= */ 1,
+                /* keepAliveTime= */ 1,
+                TimeUnit.SECONDS,
+                new LinkedBlockingQueue<>(),
+                work -> threads.newThread(ThreadScheduling.withLongSlice(work)));
     }
 
     /** Threads for the clients' calls. */

@@ -13,6 +13,7 @@ import dev.plinth.server.clients.http.DispatchedHttp;
 import dev.plinth.server.clients.http.Exchange;
 import dev.plinth.server.clients.http.HttpConnection;
 import dev.plinth.server.clients.http.HttpResponder;
+import dev.plinth.server.clients.http.RequestThrottle;
 import dev.plinth.server.clients.json.JsonMapping;
 import dev.plinth.server.clients.json.JsonResponses;
 import dev.plinth.server.clients.json.JsonShape;
@@ -22,10 +23,8 @@ import dev.plinth.server.clients.status.HttpPages;
 import dev.plinth.server.clients.status.StatusEndpoints;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.rpc.Headers;
-import dev.plinth.server.threads.EventLoopThrottle;
 import dev.plinth.server.tls.RemoteIdentity;
 import dev.plinth.text.JsonStrings;
-import dev.plinth.walio.io.SystemClock;
 import io.grpc.Deadline;
 import io.grpc.MethodDescriptor;
 import io.grpc.MethodDescriptor.PrototypeMarshaller;
@@ -61,19 +60,6 @@ public final class HttpGateway implements DispatchedHttp {
     private static final Pattern METADATA_NAME = Pattern.compile("[0-9a-z_.-]+");
     private static final Pattern TIMEOUT = Pattern.compile("[0-9]{1,18}[HMSmun]");
 
-    // The throttle lets REQUESTS_PER_ROUND of this store's HTTP/1.1 requests begin in each round of
-    // an event loop. It allows one more for each NANOS_PER_EXTRA_REQUEST that the loop spends on
-    // other work.
-    static final int REQUESTS_PER_ROUND = 8;
-    private static final long NANOS_PER_EXTRA_REQUEST = 500_000;
-
-    /**
-     * The paths of health checks, lease renewals and compactions. These requests have a queue of
-     * their own, so that they never wait behind a flood of other requests.
-     */
-    private static final Pattern VITAL_PATH =
-            Pattern.compile("/(health|livez|readyz|v3(beta)?/(lease/keepalive|kv/compaction))");
-
     private final LocalServices services;
     private final StatusEndpoints endpoints;
     private final HttpOptions options;
@@ -81,8 +67,7 @@ public final class HttpGateway implements DispatchedHttp {
     private final JsonDialect dialect;
     private final List<HttpPages> extraPages;
     private final JsonShape.Cache shapes = new JsonShape.Cache();
-    private final EventLoopThrottle throttle = newThrottle();
-    private final EventLoopThrottle vitalThrottle = newThrottle();
+    private final RequestThrottle throttle = new RequestThrottle();
     private final Executor responseWriters;
     private final Executor parsers;
 
@@ -131,13 +116,7 @@ public final class HttpGateway implements DispatchedHttp {
 
     @Override
     public boolean takeTurnOrWait(HttpRequest request, EventExecutor loop, BooleanSupplier begin) {
-        boolean isVital = VITAL_PATH.matcher(request.uri()).lookingAt();
-        return (isVital ? vitalThrottle : throttle).admitOrQueue(loop, begin);
-    }
-
-    private static EventLoopThrottle newThrottle() {
-        return new EventLoopThrottle(
-                REQUESTS_PER_ROUND, NANOS_PER_EXTRA_REQUEST, new SystemClock()::monotonicNanos);
+        return throttle.takeTurnOrWait(request, loop, begin);
     }
 
     @Override

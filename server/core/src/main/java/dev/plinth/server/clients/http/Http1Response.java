@@ -2,6 +2,7 @@ package dev.plinth.server.clients.http;
 
 import dev.plinth.server.http2.ConnectionActivity;
 import dev.plinth.server.http2.ConnectionMeter;
+import dev.plinth.server.threads.EventLoopThrottle;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelFuture;
@@ -216,6 +217,11 @@ final class Http1Response implements HttpResponder {
     @Override
     public void resumeReading() {
         onLoop(onProgress);
+    }
+
+    @Override
+    public void runInTurn(EventLoopThrottle throttle, Runnable action) {
+        HttpConnection.onLoopInTurn(ctx.channel(), throttle, action);
     }
 
     private void onLoop(Runnable action) {

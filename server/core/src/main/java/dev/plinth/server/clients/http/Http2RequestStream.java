@@ -6,6 +6,7 @@ import dev.plinth.server.http2.HeaderBlock;
 import dev.plinth.server.http2.RequestHead;
 import dev.plinth.server.http2.ServerStream;
 import dev.plinth.server.http2.StreamListener;
+import dev.plinth.server.threads.EventLoopThrottle;
 import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -356,6 +357,11 @@ final class Http2RequestStream implements HttpResponder, StreamListener {
     @Override
     public void resumeReading() {
         onLoop(this::deliverBody);
+    }
+
+    @Override
+    public void runInTurn(EventLoopThrottle throttle, Runnable action) {
+        HttpConnection.onLoopInTurn(stream.channel(), throttle, action);
     }
 
     private void onLoop(Runnable action) {

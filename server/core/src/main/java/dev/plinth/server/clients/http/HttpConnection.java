@@ -7,6 +7,7 @@ import dev.plinth.server.threads.EventLoopThrottle;
 import dev.plinth.server.tls.RemoteIdentity;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -586,6 +587,22 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         } else {
             loop.execute(action);
         }
+    }
+
+    /** Implements {@link HttpResponder#runInTurn}. */
+    static void onLoopInTurn(Channel channel, EventLoopThrottle throttle, Runnable action) {
+        BooleanSupplier step =
+                () -> {
+                    action.run();
+                    return channel.isActive();
+                };
+        onLoop(
+                channel.eventLoop(),
+                () -> {
+                    if (throttle.admitOrQueue(channel.eventLoop(), step)) {
+                        action.run();
+                    }
+                });
     }
 
     /** Skips a body that no one needs. */

@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.http;
 
 import dev.plinth.server.http2.ConnectionActivity;
+import dev.plinth.server.threads.EventLoopThrottle;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import java.net.SocketAddress;
 import java.util.function.LongSupplier;
@@ -68,6 +69,14 @@ public interface HttpResponder {
      */
     default @Nullable LongSupplier connectionBytes() {
         return null;
+    }
+
+    /**
+     * Runs an action on the connection's event loop, as a step of the throttle. It runs even if the
+     * connection has closed. The default is for a response without an event loop.
+     */
+    default void runInTurn(EventLoopThrottle throttle, Runnable action) {
+        action.run();
     }
 
     /** Adds a header to the response. Call this before the response begins. */

@@ -1,6 +1,7 @@
 package dev.plinth.server.clients.status;
 
 import dev.plinth.server.clients.http.HttpResponder;
+import dev.plinth.server.clients.http.SharedPage;
 import dev.plinth.server.clients.json.JsonMapping;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.text.JsonStrings;
@@ -17,6 +18,7 @@ import java.text.ParseException;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 import javax.management.JMException;
 import javax.management.ObjectName;
 import jdk.jfr.Configuration;
@@ -58,6 +60,9 @@ public final class DebugEndpoints implements HttpPages {
     private final boolean isPprofEnabled;
     private final List<String> commandLine;
     private final Executor background;
+    private final SharedPage variables;
+    private final SharedPage threads;
+    private final SharedPage heap;
     private @Nullable Recording recording;
 
     /**
@@ -74,6 +79,14 @@ public final class DebugEndpoints implements HttpPages {
         this.isPprofEnabled = isPprofEnabled;
         this.commandLine = List.copyOf(commandLine);
         this.background = background;
+        this.variables = share(background, JSON, this::variablesJson);
+        this.threads = share(background, HttpResponder.TEXT, DebugEndpoints::threadDump);
+        this.heap = share(background, HttpResponder.TEXT, DebugEndpoints::heapSummary);
+    }
+
+    private static SharedPage share(Executor background, String type, Supplier<String> text) {
+        return new SharedPage(
+                background, () -> SharedPage.text(HttpResponseStatus.OK, type, text.get()));
     }
 
     /** Responds and returns true if the path is an enabled debug path. */
@@ -81,7 +94,7 @@ public final class DebugEndpoints implements HttpPages {
     public boolean handle(HttpMethod method, String path, HttpResponder response) {
         HttpRoute route = HttpRoute.of(path);
         if (route == HttpRoute.VARIABLES) {
-            respond(response, JSON, variablesJson());
+            variables.serve(response);
             return true;
         }
         if (!isPprofEnabled) {
@@ -89,12 +102,8 @@ public final class DebugEndpoints implements HttpPages {
         }
         switch (route) {
             case PROFILES -> respond(response, HttpResponder.TEXT, INDEX);
-            case THREADS ->
-                    inBackground(
-                            response, () -> respond(response, HttpResponder.TEXT, threadDump()));
-            case HEAP ->
-                    inBackground(
-                            response, () -> respond(response, HttpResponder.TEXT, heapSummary()));
+            case THREADS -> threads.serve(response);
+            case HEAP -> heap.serve(response);
             case RECORDER_START, RECORDER_STOP, RECORDER_DOWNLOAD -> {
                 boolean isDownload = route == HttpRoute.RECORDER_DOWNLOAD;
                 if (method.equals(isDownload ? HttpMethod.GET : HttpMethod.POST)) {
@@ -133,7 +142,7 @@ public final class DebugEndpoints implements HttpPages {
     }
 
     private String variablesJson() {
-        MemoryUsage heap = ManagementFactory.getMemoryMXBean().getHeapMemoryUsage();
+        MemoryUsage usage = ManagementFactory.getMemoryMXBean().getHeapMemoryUsage();
         StringBuilder out = new StringBuilder("{\n\"cmdline\": [");
         String separator = "";
         for (String word : commandLine) {
@@ -144,9 +153,9 @@ public final class DebugEndpoints implements HttpPages {
         return out.append("],\n\"file_descriptor_limit\": ")
                 .append(fileLimit())
                 .append(",\n\"memstats\": {\"HeapAlloc\":")
-                .append(heap.getUsed())
+                .append(usage.getUsed())
                 .append(",\"HeapSys\":")
-                .append(heap.getCommitted())
+                .append(usage.getCommitted())
                 .append(",\"Sys\":")
                 .append(Runtime.getRuntime().totalMemory())
                 .append("},\n\"raft.status\": {\"id\":")

@@ -14,6 +14,7 @@ import dev.plinth.server.clients.encoding.ErrorMapping;
 import dev.plinth.server.clients.http.GzipBody;
 import dev.plinth.server.clients.http.HttpConnection;
 import dev.plinth.server.clients.http.HttpResponder;
+import dev.plinth.server.clients.http.SharedPage;
 import dev.plinth.server.clients.json.JsonMapping;
 import dev.plinth.server.config.Build;
 import dev.plinth.server.config.CompatVersion;
@@ -24,6 +25,7 @@ import dev.plinth.server.observability.Metrics;
 import dev.plinth.server.replication.member.BarrierCallback;
 import dev.plinth.server.replication.member.LocalMember;
 import dev.plinth.server.state.result.RefusedException;
+import dev.plinth.server.threads.ThreadPools;
 import dev.plinth.text.JsonStrings;
 import io.netty.handler.codec.http.HttpHeaders;
 import io.netty.handler.codec.http.HttpMethod;
@@ -33,6 +35,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -110,6 +114,12 @@ public final class StatusEndpoints {
     private static final String DISK_STALL_ERROR =
             ErrorMapping.text(RefusedException.of(EtcdError.TIMEOUT));
 
+    /** Builds the metrics of all stores in the process, so that scrapes take one core at most. */
+    private static final Executor PAGE_THREAD = ThreadPools.newPageThread();
+
+    private record MetricsForm(ExpositionFormat format, boolean isCompressed) {}
+
+    private final Map<MetricsForm, SharedPage> metricsPages = new ConcurrentHashMap<>();
     private final MemberState state;
     private final LocalMember member;
     private final Metrics metrics;
@@ -332,15 +342,22 @@ public final class StatusEndpoints {
         healthMetrics.countScrape();
         ExpositionFormat format =
                 ExpositionFormat.fromQueryParameter(parameters.getOrDefault("format", List.of()));
-        byte[] text = JsonMapping.utf8(metricsFilter.apply(format.write(metrics)));
-        boolean isCompressed = GzipBody.isAccepted(headers);
-        if (isCompressed) {
-            response.header("Content-Encoding", "gzip");
-        }
-        response.respond(
-                HttpResponseStatus.OK,
-                format.contentType(),
-                isCompressed ? GzipBody.compress(text) : text);
+        metricsPages
+                .computeIfAbsent(
+                        new MetricsForm(format, GzipBody.isAccepted(headers)),
+                        form -> new SharedPage(PAGE_THREAD, () -> buildMetrics(form)))
+                .serve(response);
+    }
+
+    private Consumer<HttpResponder> buildMetrics(MetricsForm form) {
+        byte[] text = JsonMapping.utf8(metricsFilter.apply(form.format().write(metrics)));
+        byte[] body = form.isCompressed() ? GzipBody.compress(text) : text;
+        return response -> {
+            if (form.isCompressed()) {
+                response.header("Content-Encoding", "gzip");
+            }
+            response.respond(HttpResponseStatus.OK, form.format().contentType(), body);
+        };
     }
 
     /** The checks that a path asks for; null if it names an unknown one. */

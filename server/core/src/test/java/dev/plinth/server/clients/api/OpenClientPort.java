@@ -48,6 +48,7 @@ abstract class OpenClientPort {
     ServiceSurroundings around;
     FakeMember member;
     List<ServedMethod> served;
+    StatusEndpoints endpoints;
     ClientListener listener;
     ManagedChannel channel;
     volatile @Nullable String diskComplaint;
@@ -59,14 +60,16 @@ abstract class OpenClientPort {
         served = new Services(around.context, false).methods(_ -> Meter.NONE);
         int messageBytesMax = ServiceLimits.DEFAULT.messageBytesMax();
         MethodTable methods = new MethodTable(served, _ -> Meter.NONE, messageBytesMax);
+        endpoints =
+                new StatusEndpoints(
+                        around.context.state(),
+                        new Metrics(),
+                        () -> diskComplaint,
+                        QuietLog.create());
         HttpGateway gateway =
                 new HttpGateway(
                         new LocalServices(methods, around.timer),
-                        new StatusEndpoints(
-                                around.context.state(),
-                                new Metrics(),
-                                () -> diskComplaint,
-                                QuietLog.create()),
+                        endpoints,
                         new HttpOptions(
                                 true,
                                 Set.of("*"),
