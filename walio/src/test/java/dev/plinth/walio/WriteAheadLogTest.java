@@ -307,7 +307,8 @@ class WriteAheadLogTest {
         long bytes;
         try (WriteAheadLog log = create()) {
             append(log, 1, 1, 3000);
-            bytes = append(log, 1, 2, 2000).length + append(log, 1, 3, 1000).length;
+            bytes = append(log, 1, 2, 2000).length;
+            bytes += append(log, 1, 3, 1000).length;
         }
         SnapshotMark mark = new SnapshotMark(1, 1, null);
         assertThat(SnapshotMarks.entryBytesIfAbove(disk, WAL, mark, bytes - 1)).isEqualTo(bytes);
