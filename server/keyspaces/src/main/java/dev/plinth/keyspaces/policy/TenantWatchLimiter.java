@@ -48,7 +48,7 @@ final class TenantWatchLimiter extends ChargingWatchLimiter {
                 memory,
                 connection,
                 retry,
-                /* weight= */ 1,
+                weightOf(/* isJson= */ call.isLocal()),
                 /* hasShortQueue= */ call.keepQueueShort());
         this.overcommit = overcommit;
     }

@@ -41,6 +41,9 @@ public abstract class ChargingWatchLimiter implements WatchLimiter {
      */
     private static final int CONNECTION_BUDGET_DIVISOR = 8;
 
+    /** A message for the JSON gateway is held as it is, as text, and in a buffer of the socket. */
+    private static final int JSON_WEIGHT = 4;
+
     protected final MemoryBudget memory;
 
     /** Runs when {@link #tryReserve} may succeed again. */
@@ -72,6 +75,10 @@ public abstract class ChargingWatchLimiter implements WatchLimiter {
         this.retry = retry;
         this.weight = weight;
         this.hasShortQueue = hasShortQueue;
+    }
+
+    protected static int weightOf(boolean isJson) {
+        return isJson ? JSON_WEIGHT : 1;
     }
 
     protected static boolean isLong(long bytes) {

@@ -34,9 +34,6 @@ public final class MainWatchLimits {
      */
     private static final int QUEUE_BUDGET_DIVISOR = 8;
 
-    /** A message for the JSON gateway is held as it is, as text, and in a buffer of the socket. */
-    private static final int JSON_WEIGHT = 4;
-
     /** Streams are ended only after a shortage has lasted this long. */
     private static final int SHORTAGE_SECONDS_MIN = 5;
 
@@ -77,7 +74,8 @@ public final class MainWatchLimits {
         long usualQueuesMax =
                 budget.callBytesMax() / QUEUE_BUDGET_DIVISOR / ChargingWatchLimiter.QUEUE_BYTES;
         boolean hasShortQueue = usualQueues.get() >= usualQueuesMax && call.keepQueueShort();
-        return new Stream(call, connection, retry, isJson ? JSON_WEIGHT : 1, hasShortQueue);
+        return new Stream(
+                call, connection, retry, ChargingWatchLimiter.weightOf(isJson), hasShortQueue);
     }
 
     /** Runs once a second during a shortage. */

@@ -19,6 +19,8 @@ import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
+import io.grpc.StatusException;
+import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyChannelBuilder;
 import io.grpc.stub.BlockingClientCall;
 import java.io.IOException;
@@ -141,9 +143,13 @@ class IdleClientsIT {
                 socket.setOption(StandardSocketOptions.SO_RCVBUF, 2048).connect(address);
                 socket.write(ByteBuffer.wrap(request));
             }
-            for (int i = 0; i < 300; i++) {
-                var _ = server.keys().put(PutRequest.newBuilder().setKey(KEY).build());
-                assertThat(reading.read().getEventsCount()).isOne();
+            try {
+                for (int i = 0; i < 300; i++) {
+                    var _ = server.keys().put(PutRequest.newBuilder().setKey(KEY).build());
+                    assertThat(reading.read().getEventsCount()).isOne();
+                }
+            } catch (StatusRuntimeException | StatusException e) {
+                throw new AssertionError(server.describeLog(), e);
             }
             server.checkLoginAndHealth();
             server.checkOutputs();
