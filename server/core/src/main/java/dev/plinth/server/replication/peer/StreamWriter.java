@@ -40,11 +40,14 @@ final class StreamWriter {
     /** The smallest size of each further buffer, when the waiting messages do not fit into one. */
     private static final int BURST_BYTES = 64 << 10;
 
-    /**
-     * Extra room in the first buffer, so that a few messages without entries fit in behind the
-     * first message.
-     */
+    /** Room for a few messages without entries. */
     private static final int SHORT_MESSAGES_BYTES = 512;
+
+    /**
+     * The smallest size of the first buffer if further messages wait. Each buffer becomes a TLS
+     * record of its own, and this is the most that one record holds.
+     */
+    private static final int RECORD_BYTES = 16 << 10;
 
     /** The most bytes that an encoder writes before each entry. */
     private static final int ENTRY_PREFIX_BYTES = Long.BYTES;
@@ -56,6 +59,9 @@ final class StreamWriter {
         private final StreamEncoder encoder;
         private @Nullable ScheduledFuture<?> heartbeats;
         private int unwrittenHeartbeats;
+
+        /** Whether further messages were waiting behind the one that was taken last. */
+        private boolean hasMore;
 
         /**
          * Whether the latest notice on this connection has said that this process is still warming
@@ -162,7 +168,11 @@ final class StreamWriter {
                         Math.toIntExact(MessageQueue.bytesOf(message))
                                 + message.entries().size() * ENTRY_PREFIX_BYTES;
                 if (burst == null) {
-                    burst = chunks.newChunkBuffer(size + SHORT_MESSAGES_BYTES);
+                    burst =
+                            chunks.newChunkBuffer(
+                                    Math.max(
+                                            size + SHORT_MESSAGES_BYTES,
+                                            hasMore ? RECORD_BYTES : 0));
                 } else if (!ChunkWriter.hasRoom(burst, size)) {
                     write(burst);
                     burst = chunks.newChunkBuffer(Math.max(size, BURST_BYTES));
@@ -290,6 +300,7 @@ final class StreamWriter {
         }
         Message next = queue.poll();
         isDrainScheduled = next != null;
+        caller.hasMore = queue.size() > 0;
         return next;
     }
 
