@@ -18,9 +18,7 @@ enum AdmissionBug {
 
     /** A client that reads slowly through a large window counts as paused. */
     SLOW_READER_EARNS_NO_TIME(
-            "budget.PausedClientEvictor$Holder",
-            "grantReadingTime",
-            PlantedBug.atStart(CodeBuilder::return_)),
+            "budget.PauseDetector", "grantReadingTime", PlantedBug.atStart(CodeBuilder::return_)),
 
     /** A range stream holds far more than its part, as if it did not know the size. */
     STREAM_RESERVES_FOR_THE_WORST_CASE("api.kv.RangeStream$Output", "trySend", maxForMin()),
