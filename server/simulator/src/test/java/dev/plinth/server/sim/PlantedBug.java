@@ -407,6 +407,7 @@ public enum PlantedBug {
                     LEARNER_LIMIT_IS_LOCAL,
                     VOTERS_TAKEN_FROM_DATABASE ->
                     401;
+            case UNSTORED_ENTRIES_NOT_COUNTED -> 1001;
             default -> 1;
         };
     }

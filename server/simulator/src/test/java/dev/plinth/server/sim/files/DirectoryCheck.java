@@ -6,6 +6,7 @@ import dev.plinth.pagestore.Bucket;
 import dev.plinth.pagestore.ByteView;
 import dev.plinth.pagestore.Database;
 import dev.plinth.pagestore.ReadTransaction;
+import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.sim.Violation;
@@ -52,7 +53,7 @@ public final class DirectoryCheck {
                 new DirectoryCheck(found, dataDir).checkMember();
             }
             checkKeyspaces(found, dataDir.resolve("keyspaces"));
-        } catch (IOException | AssertionError e) {
+        } catch (IOException | DatabaseException | AssertionError e) {
             throw new Violation("files are safe for other programs", e);
         }
     }
