@@ -88,7 +88,7 @@ public final class FlagTable {
         uint64(
                 "snapshot-count",
                 "10000",
-                "Least number of entries between two snapshot files, which follow at checkpoints.");
+                "Entries between two snapshot files, at checkpoints; fewer if memory needs it.");
         uint64(
                 "snapshot-catchup-entries",
                 AUTO,
