@@ -35,7 +35,7 @@
 
   <properties>
     <!-- Plinth's version. The program, the artefacts and the images get it from here; VersionIT checks the chart. -->
-    <revision>0.5.0</revision>
+    <revision>0.6.0</revision>
 
     <java.program>java</java.program>
     <prepare.dist.phase>prepare-package</prepare.dist.phase>

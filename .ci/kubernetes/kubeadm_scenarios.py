@@ -10,7 +10,7 @@ from machines import PEERS, wait_for
 from pages import KUBERNETES, replaced
 from static_pods import StaticPods
 
-TAG = "3.7.4-plinth.0.5"
+TAG = "3.7.4-plinth.0.6"
 SWAP = "Swap the image of a running cluster"
 BACKUP = "Back up and defragment"
 

@@ -12,7 +12,7 @@
   <properties>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <plinth.version>0.5.0</plinth.version>
+    <plinth.version>0.6.0</plinth.version>
   </properties>
 
   <dependencies>
