@@ -8,6 +8,8 @@ import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.PutResponse;
 import dev.plinth.api.mvccpb.KeyValue;
 import dev.plinth.client.engine.TlsFiles;
+import dev.plinth.server.harness.LoopbackPorts;
+import dev.plinth.server.harness.PausingRelay;
 import dev.plinth.server.pem.PemKeys;
 import dev.plinth.server.x509.Identity;
 import dev.plinth.tools.client.CallFailure;
@@ -38,6 +40,7 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -170,6 +173,34 @@ class DirectCallsTest {
             assertThat(put(client, value, LIMIT)).isEqualTo(value.repeat(1000));
         }
         assertThat(agents).containsExactly(DIRECT);
+    }
+
+    /** TLS would not notice bytes that are mixed up before or after it. */
+    @Test
+    void everyByteArrivesThroughARelayThatPauses() throws Exception {
+        Random random = new Random(Long.getLong("plinth.seed", 1));
+        TlsFiles files = new TlsFiles(CERTIFICATE, CERTIFICATE, KEY, null, false);
+        int serverPort = Integer.parseInt(serveTls().replace("127.0.0.1:", ""));
+        int relayPort = LoopbackPorts.free();
+        ClientSettings settings = settings(files, "127.0.0.1:" + relayPort);
+        try (var _ = new PausingRelay(relayPort, serverPort, random.nextLong())) {
+            for (int clients = 0; clients < 10; clients++) {
+                try (EtcdClient client = EtcdClient.connectForFewCalls(settings)) {
+                    String unit = COPIES + randomLetters(random, 1 << random.nextInt(12));
+                    assertThat(put(client, unit, LIMIT)).isEqualTo(unit.repeat(1000));
+                    // The error repeats the request.
+                    String text = randomLetters(random, 6000);
+                    assertThat(put(client, text, LIMIT)).endsWith("Unavailable desc = " + text);
+                }
+            }
+        }
+        assertThat(agents).hasSize(20).containsOnly(DIRECT);
+    }
+
+    private static String randomLetters(Random random, int countMax) {
+        StringBuilder letters = new StringBuilder();
+        random.ints(1 + random.nextInt(countMax), 'a', 'z' + 1).forEach(letters::appendCodePoint);
+        return letters.toString();
     }
 
     @ParameterizedTest
