@@ -91,8 +91,10 @@ path_flags() {
 # Most ctl commands run for a fraction of a second. So ctl uses only the fast compiler (C1) and the simplest collector,
 # and a class path, which opens faster than a module path. "lock" and "watch" need native access, because they start
 # programs through the C library. Compiling a method pays off only after about a thousand calls (NotifyFreqLog).
+# With the AOT cache's profiles, the JVM would compile methods that only a series of commands needs (AOTReplayTraining).
 ctl_flags() {
   defaults -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData -XX:+UseCompactObjectHeaders \
+    -XX:+UnlockDiagnosticVMOptions -XX:-AOTReplayTraining \
     -XX:Tier0InvokeNotifyFreqLog=10 -XX:Tier0BackedgeNotifyFreqLog=13
   echo "--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow" \
     "-Dio.netty.transport.noNative=true -Djava.library.path=$dist/lib/native $netty_flags"
