@@ -8,6 +8,7 @@ import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.replication.consensus.MessageReceiver;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.member.ClusterCalls;
+import dev.plinth.server.replication.member.PeerPrograms;
 import dev.plinth.server.state.cluster.ClusterView;
 import dev.plinth.server.state.snapshot.SnapshotSink;
 import dev.plinth.server.state.snapshot.SnapshotSource;
@@ -70,6 +71,7 @@ public final class SteppedCluster implements AutoCloseable {
         /** Why it has last refused to send one. */
         String refusal = "";
 
+        private final PeerPrograms programs = new PeerPrograms();
         private final String url = "http://" + name + ":2380";
         private SimulatedDisk disk = new SimulatedDisk();
         private WholeMember.@Nullable Joining joining;
@@ -140,6 +142,11 @@ public final class SteppedCluster implements AutoCloseable {
         @Override
         public void send(List<Message> messages) {
             messages.forEach(message -> onTheWay.add(new Sent(this, message)));
+        }
+
+        @Override
+        public PeerPrograms programs() {
+            return programs;
         }
 
         @Override

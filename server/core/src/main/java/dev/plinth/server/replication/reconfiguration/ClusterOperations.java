@@ -5,7 +5,6 @@ import dev.plinth.raft.ConfChange;
 import dev.plinth.raft.ConfChangeType;
 import dev.plinth.raft.ProgressStatus;
 import dev.plinth.raft.Status;
-import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.replication.consensus.ConsensusMember;
 import dev.plinth.server.replication.consensus.MemberChanges;
@@ -128,16 +127,15 @@ public final class ClusterOperations implements ClusterCalls {
     }
 
     /**
-     * etcd 3.5 refuses a second learner whatever the entry says, and exits when that one starts.
+     * etcd judges a learner by its own limit whatever the entry says, and exits when one that it
+     * has refused starts. That limit is 1 in etcd 3.5 and by default, and no other member learns
+     * it.
      */
     private long learnersMax() {
-        ClusterView view = cluster.get();
-        boolean hasEtcd35 =
-                CompatVersion.ofCluster(view.version()) == CompatVersion.V3_5
-                        && view.members().keySet().stream()
-                                .anyMatch(
-                                        id -> peers.programs().of(id) == PeerPrograms.Program.ETCD);
-        return hasEtcd35 ? Math.min(1, member.learnersMax()) : member.learnersMax();
+        boolean hasEtcd =
+                cluster.get().members().keySet().stream()
+                        .anyMatch(id -> peers.programs().of(id) == PeerPrograms.Program.ETCD);
+        return hasEtcd ? Math.min(1, member.learnersMax()) : member.learnersMax();
     }
 
     /**
