@@ -116,6 +116,7 @@ public final class ConnectedMember {
                         engine.store().quotas(),
                         transport.programs(),
                         id -> transport.connectedSinceNanos(id).isPresent(),
+                        consensus::dropAppliedEntries,
                         log);
         loops =
                 new Loops(

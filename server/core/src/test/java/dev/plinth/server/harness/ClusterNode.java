@@ -189,8 +189,12 @@ public final class ClusterNode implements AutoCloseable {
                 .toArray(String[]::new);
     }
 
-    /** Starts the real etcd on the files that Plinth wrote. */
+    /** Starts the real etcd on the files that Plinth wrote, without a flag that it lacks. */
     public ClusterNode startAgainAsEtcd() {
+        startedWith =
+                Arrays.stream(startedWith)
+                        .filter(flag -> !flag.startsWith("--compat-version"))
+                        .toArray(String[]::new);
         isEtcd = true;
         return startAgain();
     }

@@ -466,6 +466,18 @@ public final class Consensus implements AutoCloseable {
         });
     }
 
+    /**
+     * Asks the apply loop to drop the entries that it has applied, so that a follower that lacks
+     * one gets a snapshot. Repeat the call unless {@code onDropped} has run. Any thread.
+     */
+    public void dropAppliedEntries(Runnable onDropped) {
+        applyLoop.runBetweenEntries(() -> {
+            if (logTruncator.dropApplied(applied.get(), raftLoop.raftAppliedIndex())) {
+                onDropped.run();
+            }
+        });
+    }
+
     /** Number of this member's proposals that wait for a result. Any thread. */
     public int waitingProposals() {
         return waiters.size();

@@ -133,6 +133,10 @@ public final class LogTruncator {
 
     private long lastRestoreIndex;
     private long lastPackIndex;
+
+    /** The index at which {@link #dropApplied} has failed; 0 if it has not. */
+    private long pendingDropIndex;
+
     private boolean isVersionLowered;
 
     private long appliedBytesAtForcedSnapshot;
@@ -278,6 +282,27 @@ public final class LogTruncator {
             applyLoop.checkpoint();
         }
         wal.shrink(freesFiles ? appliedIndex : 0);
+    }
+
+    /**
+     * Makes raft send a snapshot to each follower that lacks an applied entry, also after a
+     * restart. Returns false if raft still needs one of them. The next call then drops those of
+     * this one, because under load raft's applied index always lags.
+     */
+    boolean dropApplied(long appliedIndex, long raftAppliedIndex) {
+        long index = pendingDropIndex == 0 ? appliedIndex : pendingDropIndex;
+        if (index > lastRestoreIndex) {
+            if (index > raftAppliedIndex) {
+                pendingDropIndex = index;
+                return false;
+            }
+            compact(index, appliedIndex);
+            tieredStorage.raiseFloor(index);
+            requestedSnapshotIndex = appliedIndex;
+            applyLoop.checkpoint();
+        }
+        pendingDropIndex = 0;
+        return true;
     }
 
     /** Call this when a leader's snapshot has replaced the state. */

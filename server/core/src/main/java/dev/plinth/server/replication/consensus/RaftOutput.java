@@ -6,6 +6,7 @@ import dev.plinth.raft.Message;
 import dev.plinth.raft.NodeOutput;
 import dev.plinth.server.replication.leadership.FastFailover;
 import dev.plinth.server.replication.leadership.LateHeartbeats;
+import dev.plinth.server.replication.member.PeerPrograms;
 import dev.plinth.server.replication.proposals.ApplyBacklog;
 import dev.plinth.server.timeline.SpanRing;
 import dev.plinth.walio.io.Clock;
@@ -38,6 +39,7 @@ final class RaftOutput {
     private final DeferrableAppends deferrable = new DeferrableAppends();
     private final List<Message> outgoing = new ArrayList<>();
     private PeerTransport transport = PeerTransport.NONE;
+    private PeerPrograms programs = transport.programs();
 
     /** Whether the log writer has new work, but its turn is not scheduled yet. */
     private boolean walNeedsTurn;
@@ -73,6 +75,7 @@ final class RaftOutput {
 
     void connect(PeerTransport peers) {
         transport = peers;
+        programs = peers.programs();
         quiescence.setTransport(peers);
     }
 
@@ -119,9 +122,15 @@ final class RaftOutput {
     }
 
     private void send() {
-        for (int i = 0; i < outgoing.size(); i++) {
+        for (int i = outgoing.size() - 1; i >= 0; i--) {
             Message message = outgoing.get(i);
             switch (message.type()) {
+                case APP -> {
+                    // Raft repeats what is lost.
+                    if (programs.withholdsEntriesFrom(message.to())) {
+                        outgoing.remove(i);
+                    }
+                }
                 case HEARTBEAT -> lateHeartbeats.recordSent(message.to(), clock.monotonicNanos());
                 // Do this now, so that the log keeps the entries that follow the snapshot.
                 case SNAP -> publisher.publishProgress();

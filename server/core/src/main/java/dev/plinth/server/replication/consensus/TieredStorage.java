@@ -122,6 +122,11 @@ public final class TieredStorage implements RaftStorage {
         buffers.values().removeIf(buffer -> now - buffer.lastUsedNanos > BUFFER_IDLE_NANOS_MAX);
     }
 
+    /** Sends no follower the entries up to an index from the files. */
+    synchronized void raiseFloor(long index) {
+        floorIndex = Math.max(floorIndex, index);
+    }
+
     private static long termOf(NavigableMap<Long, Long> terms, long index) {
         return Objects.requireNonNull(terms.floorEntry(index)).getValue();
     }

@@ -21,6 +21,7 @@ public final class PeerPrograms {
 
     private final Map<Long, Program> programs = new ConcurrentHashMap<>();
     private volatile Runnable onEtcd = () -> {};
+    private volatile boolean withholdsEntries;
 
     /** Sets what to do at each contact with an etcd. It must not block. */
     public void onEtcd(Runnable action) {
@@ -32,6 +33,16 @@ public final class PeerPrograms {
         if (program == Program.ETCD) {
             onEtcd.run();
         }
+    }
+
+    /** Sets whether this member, while it leads, keeps its entries from members that run etcd. */
+    public void withholdEntriesFromEtcd(boolean withholds) {
+        withholdsEntries = withholds;
+    }
+
+    /** Whether a member must get no entries for now. */
+    public boolean withholdsEntriesFrom(long memberId) {
+        return withholdsEntries && of(memberId) == Program.ETCD;
     }
 
     /** Returns null if there has been no contact. */

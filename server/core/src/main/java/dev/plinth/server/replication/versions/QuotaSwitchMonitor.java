@@ -12,6 +12,7 @@ import dev.plinth.server.state.apply.QuotaSwitch;
 import dev.plinth.server.state.cluster.ClusterMember;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 
 /**
@@ -20,7 +21,8 @@ import java.util.function.LongPredicate;
  *
  * <p>Every member does this, because the leader may be an etcd, and because only a member itself
  * knows that its {@link QuotaSwitch} rests on a presumption. It does so even without any quota,
- * since an etcd accepts a quota and the puts beyond it at any time.
+ * since an etcd accepts a quota and the puts beyond it at any time. Once there are quotas, it also
+ * writes the row that says "on", so that no member later presumes otherwise.
  */
 public final class QuotaSwitchMonitor {
     private final LocalMember member;
@@ -28,25 +30,35 @@ public final class QuotaSwitchMonitor {
     private final NamespaceQuotas quotas;
     private final PeerPrograms programs;
     private final LongPredicate isConnected;
+    private final RefusedEntryGuard guard;
     private final Log log;
     private final AtomicBoolean isProposing = new AtomicBoolean();
     private volatile boolean isCaughtUp;
     private boolean isLoggedAsOff;
 
-    /** Begins to react to contacts with etcd. Create it before the member connects to others. */
+    /**
+     * Begins to react to contacts with etcd. Create it before the member connects to others.
+     *
+     * @param dropLog see {@link RefusedEntryGuard}
+     */
     public QuotaSwitchMonitor(
             LocalMember member,
             QuotaSwitch quotaSwitch,
             NamespaceQuotas quotas,
             PeerPrograms programs,
             LongPredicate isConnected,
+            Consumer<Runnable> dropLog,
             Log log) {
         this.member = member;
         this.quotaSwitch = quotaSwitch;
         this.quotas = quotas;
         this.programs = programs;
         this.isConnected = isConnected;
+        this.guard = new RefusedEntryGuard(quotaSwitch, programs, dropLog, log);
         this.log = log;
+        if (!quotas.isEmpty()) {
+            quotaSwitch.noteQuotas();
+        }
         programs.onEtcd(this::onEtcd);
     }
 
@@ -60,6 +72,7 @@ public final class QuotaSwitchMonitor {
 
     /** Does not wait for the next check, so that the row precedes the etcd's first write. */
     private void onEtcd() {
+        guard.onEtcd();
         quotaSwitch.presumeOffIfUnset();
         if (isUndecidedOrOn() && !othersRunning(Program.ETCD).isEmpty()) {
             propose(QuotaSwitch.OFF);
@@ -82,13 +95,15 @@ public final class QuotaSwitchMonitor {
             if (isUndecidedOrOn()) {
                 propose(QuotaSwitch.OFF);
             }
-        } else if (isCaughtUp && quotaSwitch.isOff()) {
+        } else if (isCaughtUp
+                && (quotaSwitch.isOff() || (quotaSwitch.isUnset() && !quotas.isEmpty()))) {
             if (others().stream().allMatch(this::isConnectedPlinth)) {
                 propose(QuotaSwitch.ON);
             } else if (quotaSwitch.isPresumed()) {
                 propose(QuotaSwitch.OFF);
             }
         }
+        guard.check(!etcds.isEmpty());
         logChange(etcds);
     }
 

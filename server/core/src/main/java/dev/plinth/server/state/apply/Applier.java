@@ -216,6 +216,7 @@ public final class Applier {
             // etcd would execute what a quota has refused. Plinth would refuse what was executed
             // before the first row of the QuotaSwitch.
             cluster.markDisputedEntry();
+            alarms.quotaSwitch().noteQuotas();
         }
         if (isRefused(result, EtcdError.NO_SPACE) && !alarms.isActive(AlarmType.NOSPACE)) {
             raiseNoSpace.run();

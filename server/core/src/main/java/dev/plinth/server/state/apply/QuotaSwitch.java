@@ -30,6 +30,7 @@ public final class QuotaSwitch {
 
     private final AtomicReference<@Nullable ClusterRow> row = new AtomicReference<>();
     private volatile boolean mayProposeExcess;
+    private volatile boolean mayLogHaveRefusal;
 
     /**
      * Prepares a database that was just opened. The change becomes durable with the first
@@ -80,6 +81,28 @@ public final class QuotaSwitch {
     public boolean isOff() {
         ClusterRow current = row.get();
         return current != null && !current.equals(ON);
+    }
+
+    /** Whether there is neither a row nor a presumption. */
+    public boolean isUnset() {
+        return row.get() == null;
+    }
+
+    /** Notes that the store has quotas. If they are on, they may refuse entries of the log. */
+    public void noteQuotas() {
+        if (!mayLogHaveRefusal && !isOff()) {
+            mayLogHaveRefusal = true;
+        }
+    }
+
+    /** Whether this member's log may have an entry that a quota has refused. */
+    public boolean mayLogHaveRefusal() {
+        return mayLogHaveRefusal;
+    }
+
+    /** Notes that the log begins after the row that has switched the quotas off. */
+    public void noteLogDropped() {
+        mayLogHaveRefusal = !isOff();
     }
 
     /** Whether the quotas are off on this member, but no entry has said so. */

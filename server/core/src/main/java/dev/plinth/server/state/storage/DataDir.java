@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class DataDir {
     /** etcd's v2 proxy kept a directory of this name. */
-    static final String PROXY = "proxy";
+    public static final String PROXY = "proxy";
 
     private static final String UNFINISHED_RESTORE = "restore.unfinished";
 

@@ -3,11 +3,18 @@ package dev.plinth.server.process.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.util.concurrent.Futures;
+import com.google.common.util.concurrent.ListenableFuture;
 import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.PutRequest;
+import dev.plinth.api.etcdserverpb.PutResponse;
 import dev.plinth.server.harness.ClusterNode;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -56,6 +63,47 @@ class QuotaBesideEtcdIT {
         exceedQuota(last);
         ClusterNode.assertSameHash(members);
         assertThat(first.revision()).isEqualTo(last.revision());
+    }
+
+    @Test
+    void etcdDoesNotCarryOutWhatAQuotaHasRefusedWhileItsMemberWasDown() {
+        for (int i = 1; i <= 3; i++) {
+            members.add(ClusterNode.plinth("m" + i, dir));
+        }
+        String cluster = ClusterNode.cluster(members);
+        members.forEach(node -> node.start(cluster, "new", List.of("--compat-version=3.5")));
+        members.forEach(node -> node.process().awaitReady());
+        ClusterNode leader = ClusterNode.awaitLeader(members);
+        ClusterNode replaced =
+                leader.equals(members.getLast()) ? members.getFirst() : members.getLast();
+        replaced.process().stop();
+
+        // Only a write that races for the last room gets into the log, and is refused there.
+        long refusedEntries = 0;
+        for (int round = 0; round < 100 && refusedEntries < 10; round++) {
+            put(leader, "/plinth/quota//" + round + "/", "keys=1");
+            long before = leader.status().getRaftIndex();
+            putAtOnce(leader, "/" + round + "/");
+            refusedEntries += leader.status().getRaftIndex() - before - 1;
+        }
+        assertThat(refusedEntries).isGreaterThanOrEqualTo(10);
+
+        replaced.startAgainAsEtcd().process().awaitReady();
+        put(replaced, "/other", "");
+        assertThat(replaced.revision()).isEqualTo(leader.revision());
+        ClusterNode.assertSameHash(members);
+    }
+
+    private static void putAtOnce(ClusterNode at, String prefix) {
+        var keys = KVGrpc.newFutureStub(at.channel()).withDeadlineAfter(30, TimeUnit.SECONDS);
+        List<ListenableFuture<PutResponse>> puts = new ArrayList<>();
+        for (int i = 0; i < 20; i++) {
+            ByteString key = ByteString.copyFromUtf8(prefix + i);
+            puts.add(keys.put(PutRequest.newBuilder().setKey(key).build()));
+        }
+        assertThat(Futures.getUnchecked(Futures.successfulAsList(puts)))
+                .filteredOn(Objects::nonNull)
+                .hasSize(1);
     }
 
     private void exceedQuota(ClusterNode at) {

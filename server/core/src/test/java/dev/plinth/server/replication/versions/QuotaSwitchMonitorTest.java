@@ -26,6 +26,7 @@ class QuotaSwitchMonitorTest {
     private final QuotaSwitch quotaSwitch = new QuotaSwitch();
     private final PeerPrograms programs = new PeerPrograms();
     private final Set<Long> connected = new HashSet<>(Set.of(2L, 3L));
+    private final List<Runnable> drops = new ArrayList<>();
     private final QuotaSwitchMonitor monitor =
             new QuotaSwitchMonitor(
                     member,
@@ -33,6 +34,7 @@ class QuotaSwitchMonitorTest {
                     new NamespaceQuotas(),
                     programs,
                     connected::contains,
+                    drops::add,
                     QuietLog.create());
 
     @BeforeEach
@@ -88,6 +90,41 @@ class QuotaSwitchMonitorTest {
         assertThat(check()).as("while it is down").isEmpty();
         connected.add(3L);
         assertThat(check()).containsExactly(QuotaSwitch.ON);
+    }
+
+    @Test
+    void etcdGetsNoEntriesUntilTheQuotasAreOffAndTheLogIsDropped() {
+        quotaSwitch.apply(QuotaSwitch.ON);
+        quotaSwitch.noteQuotas();
+        programs.record(3, Program.ETCD);
+        assertThat(programs.withholdsEntriesFrom(3)).isTrue();
+        assertThat(programs.withholdsEntriesFrom(2)).isFalse();
+        assertThat(check()).containsExactly(QuotaSwitch.OFF);
+        assertThat(drops).isEmpty();
+
+        monitor.check();
+        assertThat(programs.withholdsEntriesFrom(3)).isTrue();
+        drops.removeFirst().run();
+        programs.record(3, Program.ETCD);
+        monitor.check();
+        assertThat(programs.withholdsEntriesFrom(3)).isFalse();
+        assertThat(drops).isEmpty();
+    }
+
+    @Test
+    void etcdGetsEntriesAtOnceWithoutQuotas_andInTheEndIfNothingIsCommittedWithoutIt() {
+        quotaSwitch.apply(QuotaSwitch.ON);
+        programs.record(3, Program.ETCD);
+        assertThat(programs.withholdsEntriesFrom(3)).isFalse();
+
+        quotaSwitch.noteQuotas();
+        for (int i = 0; i < 20; i++) {
+            programs.record(3, Program.ETCD);
+            assertThat(programs.withholdsEntriesFrom(3)).isTrue();
+            monitor.check();
+        }
+        programs.record(3, Program.ETCD);
+        assertThat(programs.withholdsEntriesFrom(3)).isFalse();
     }
 
     @Test
