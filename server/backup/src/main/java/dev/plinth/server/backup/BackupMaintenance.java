@@ -68,8 +68,9 @@ final class BackupMaintenance {
                     && !copier.isWaitingForPermit()
                     && (!hasWorked || copier.copyInProgress() != null)) {
                 hasWorked |=
-                        expiryBackoff.attempt(
-                                () -> retention.doWork(copier.copyInProgress(), isShortOfRoom));
+                        expiryBackoff.attempt(() ->
+                                retention.doWork(
+                                        copier.copyInProgress(), isShortOfRoom, nanosSinceJump()));
             }
             return hasWorked;
         }
@@ -178,7 +179,10 @@ final class BackupMaintenance {
         return mayExpire
                 && retention != null
                 && expiryBackoff.attempt(() ->
-                        retention.doWork(/* copyInProgress= */ null, /* isShortOfRoom= */ true));
+                        retention.doWork(
+                                /* copyInProgress= */ null,
+                                /* isShortOfRoom= */ true,
+                                nanosSinceJump()));
     }
 
     /** The time until the next step, unless an upload wakes the maintenance earlier. */
@@ -225,8 +229,11 @@ final class BackupMaintenance {
             lastJumpNanos = context.clock().monotonicNanos();
         }
         lastClockOffsetMillis = offset;
-        return !hasJumped
-                || context.hasPassed(Retention.periodNanos(context.pace()), lastJumpNanos);
+        return nanosSinceJump() >= Retention.periodNanos(context.pace());
+    }
+
+    private long nanosSinceJump() {
+        return hasJumped ? context.clock().monotonicNanos() - lastJumpNanos : Long.MAX_VALUE;
     }
 
     private long clockOffsetMillis() {

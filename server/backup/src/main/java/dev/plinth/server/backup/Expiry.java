@@ -18,7 +18,9 @@ import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -62,16 +64,19 @@ final class Expiry {
     private final BackupContext context;
     private final SegmentListing listing;
     private final long nowMillis;
-    private final long retentionStartMillis;
+    private final long steadyMillis;
     private final long abandonedBeforeMillis;
 
-    Expiry(WriterSession session, Archive archive, BackupContext context) {
+    /**
+     * @param steadyMillis for how long the clock is known to have run without a jump
+     */
+    Expiry(WriterSession session, Archive archive, BackupContext context, long steadyMillis) {
         this.session = session;
         this.archive = archive;
         this.context = context;
         this.listing = SegmentListing.ofReadable(archive);
         this.nowMillis = context.clock().wallMillis();
-        this.retentionStartMillis = nowMillis - context.schedule().retentionMillis();
+        this.steadyMillis = steadyMillis;
         this.abandonedBeforeMillis =
                 nowMillis - context.pace().heartbeatsToMillis(ABANDONED_AFTER_HEARTBEATS);
     }
@@ -84,8 +89,10 @@ final class Expiry {
     List<Names> plan(@Nullable CopyDraft copyInProgress) throws IOException {
         Segment own = listing.segment(session.segment);
         session.requireSegmentStillExists(own.label());
-        List<Segment> managed = managedSegments(own);
-        Set<Copy> kept = copiesToKeep(managed, own);
+        Set<Segment> past = new Succession(listing).past(own, session.owner.id());
+        long retentionStartMillis = retentionStartMillis(past);
+        List<Segment> managed = managedSegments(own, past, retentionStartMillis);
+        Set<Copy> kept = copiesToKeep(managed, own, retentionStartMillis);
         WriterSession.CheckResult lastCheck = session.lastCheck;
         Copy usable = lastCheck == null ? newestUsableCopy(listing.history(own)) : lastCheck.copy();
         if (usable != null) {
@@ -138,9 +145,34 @@ final class Expiry {
         return plan;
     }
 
+    /**
+     * The time from which on the backup must be restorable. A clock that is ahead would make all of
+     * it look old. So apart from the time that this member has seen pass, the time between two of
+     * the cluster's copies counts for at most one interval of the schedule.
+     */
+    private long retentionStartMillis(Set<Segment> past) throws IOException {
+        NavigableSet<Long> times = new TreeSet<>();
+        for (Segment segment : past) {
+            segment.copies().forEach(copy -> times.add(copy.end().millis()));
+        }
+        long seenMillis = Math.min(steadyMillis, context.schedule().retentionMillis());
+        long leftMillis = context.schedule().retentionMillis() - seenMillis;
+        long atMillis = nowMillis - seenMillis;
+        for (long copyMillis : times.headSet(atMillis, /* inclusive= */ false).descendingSet()) {
+            long gapMillis =
+                    Math.min(atMillis - copyMillis, context.schedule().copyIntervalMillis());
+            if (gapMillis >= leftMillis) {
+                break;
+            }
+            leftMillis -= gapMillis;
+            atMillis = copyMillis;
+        }
+        return atMillis - leftMillis;
+    }
+
     /** The segments that this cluster's retention applies to, oldest first. */
-    private List<Segment> managedSegments(Segment own) throws IOException {
-        Set<Segment> past = new Succession(listing).past(own, session.owner.id());
+    private List<Segment> managedSegments(Segment own, Set<Segment> past, long retentionStartMillis)
+            throws IOException {
         Map<String, Long> lastWriteMillisByHistory = new HashMap<>();
         Set<String> earlierGroups = new HashSet<>();
         for (Segment segment : listing.segments()) {
@@ -199,16 +231,18 @@ final class Expiry {
         return end == null ? 0 : end.millis();
     }
 
-    private Set<Copy> copiesToKeep(List<Segment> managed, Segment own) throws IOException {
+    private Set<Copy> copiesToKeep(List<Segment> managed, Segment own, long retentionStartMillis)
+            throws IOException {
         List<Copy> all = new ArrayList<>();
         Set<Copy> kept = new HashSet<>();
         for (Segment segment : managed) {
             all.addAll(segment.copies());
             if (segment.equals(own) || endMillis(segment) > retentionStartMillis) {
-                kept.addAll(coveringRetention(listing.history(segment).copies()));
+                kept.addAll(
+                        coveringRetention(listing.history(segment).copies(), retentionStartMillis));
             }
         }
-        kept.addAll(coveringRetention(all));
+        kept.addAll(coveringRetention(all, retentionStartMillis));
         all.reversed().stream().limit(context.schedule().retainedCopies()).forEach(kept::add);
         return kept;
     }
@@ -217,7 +251,7 @@ final class Expiry {
      * Returns the copies within the retention, and the last one before it. The list must be oldest
      * first.
      */
-    private List<Copy> coveringRetention(List<Copy> copies) {
+    private List<Copy> coveringRetention(List<Copy> copies, long retentionStartMillis) {
         int first = 0;
         for (int i = 0; i < copies.size(); i++) {
             long millis = copies.get(i).end().millis();

@@ -81,8 +81,10 @@ final class Retention {
      * @param copyInProgress the full copy in progress, whose objects must stay; null if there is
      *     none
      * @param isShortOfRoom whether uploads or copies fail, which may be for lack of space
+     * @param nanosSinceJump the time since the wall clock has jumped ahead
      */
-    boolean doWork(@Nullable CopyDraft copyInProgress, boolean isShortOfRoom) throws IOException {
+    boolean doWork(@Nullable CopyDraft copyInProgress, boolean isShortOfRoom, long nanosSinceJump)
+            throws IOException {
         if (session.isOwnerInDoubt
                 || (session.isMainIdOutdated(context) && !session.label.mainId().isEmpty())) {
             return false;
@@ -95,7 +97,17 @@ final class Retention {
                     || !(isDue || context.hasPassed(period, lastPlanNanos))) {
                 return false;
             }
-            plan = new ArrayDeque<>(new Expiry(session, archive, context).plan(copyInProgress));
+            // A full target takes no copies that could confirm the clock, and must still expire.
+            long steadyNanos =
+                    isShortOfRoom
+                            ? Long.MAX_VALUE
+                            : Math.min(
+                                    nanosSinceJump,
+                                    context.clock().monotonicNanos() - createdNanos);
+            Expiry expiry =
+                    new Expiry(
+                            session, archive, context, TimeUnit.NANOSECONDS.toMillis(steadyNanos));
+            plan = new ArrayDeque<>(expiry.plan(copyInProgress));
             lastPlanNanos = context.clock().monotonicNanos();
             isDue = false;
         }

@@ -22,6 +22,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Objects, requests and memory stay few, and deleting takes nothing that is still needed. */
 class BackupCostTest {
@@ -179,5 +181,23 @@ class BackupCostTest {
         site.jumpMillis = 0;
         leader.workFor(2 * HOUR);
         assertThat(site.target.names("/copies/")).containsAll(copies).hasSizeGreaterThan(15);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void clockThatStaysAheadKeepsTheRetention_andThenExpiresAsUsual(boolean restarts) {
+        site.schedule = schedule(1000, 20 * MINUTE, 5 * HOUR, 1, 1024);
+        Member leader = cluster.startLeader();
+        leader.workFor(2 * HOUR);
+        List<String> copies = site.target.names("/copies/");
+        site.jumpMillis = 365 * 24 * HOUR;
+        if (restarts) {
+            leader = cluster.restart(leader);
+        }
+        leader.workFor(2 * HOUR + 30 * MINUTE);
+        assertThat(site.target.names("/copies/")).containsAll(copies);
+
+        leader.workFor(4 * HOUR + 30 * MINUTE);
+        assertThat(site.target.names("/copies/")).doesNotContainAnyElementsOf(copies);
     }
 }
