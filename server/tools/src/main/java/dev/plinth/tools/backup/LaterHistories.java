@@ -29,6 +29,7 @@ public final class LaterHistories {
 
     private final Set<String> relatedClusters;
     private final Map<String, ClusterRows> rowsByHistory = new HashMap<>();
+    private boolean hasUnreadableHistory;
 
     /**
      * Prepares the reading.
@@ -72,6 +73,14 @@ public final class LaterHistories {
         return Catalog.EMPTY;
     }
 
+    /**
+     * Whether the backup has keyspaces, and a history that was asked about cannot be read to its
+     * end.
+     */
+    public boolean mayHaveMissedTenants() throws IOException {
+        return hasUnreadableHistory && !backup.names().isEmpty();
+    }
+
     /** Whether the member with these peer URLs is known to have run in one of the clusters. */
     public boolean hasRun(String cluster, ClusterMember member) throws IOException {
         List<Candidate> histories = byCluster.get(cluster);
@@ -105,6 +114,7 @@ public final class LaterHistories {
         } catch (IOException e) {
             // Damage must not stop the restore of an earlier state, but an outage does.
             target.requireNoFailure();
+            hasUnreadableHistory = true;
             backup.console()
                     .error(
                             SafeText.of(

@@ -6,6 +6,7 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 import dev.plinth.keyspaces.catalog.StoredCatalog;
 import dev.plinth.server.files.AbsolutePath;
 import dev.plinth.server.observability.SafeText;
+import dev.plinth.server.state.storage.DataDir;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -14,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tells the operator after a restore which clients may use the main store and the keyspaces. A
@@ -81,18 +83,32 @@ public final class RestoredAccessReport {
     }
 
     /**
-     * Looks for keyspaces in the former data directory, and returns the warning about them.
-     * Operators move that directory aside, usually by adding a suffix to its name.
+     * Says which former data directory has the mark of a cluster with client names or server names;
+     * null if none has.
      */
-    private static List<String> warningFromMovedDirectory(Path dataDir) {
+    public static @Nullable String tenantsOfMovedDirectory(Path dataDir) {
+        for (Path moved : movedDirectories(dataDir)) {
+            if (Files.isRegularFile(moved.resolve(DataDir.PROXY))) {
+                return "the cluster in " + SafeText.of(moved.toString()) + " has kept them out";
+            }
+        }
+        return null;
+    }
+
+    /** Operators move the former data directory aside, usually by adding a suffix to its name. */
+    private static List<Path> movedDirectories(Path dataDir) {
         Path absolute = AbsolutePath.of(dataDir);
         String dataName = String.valueOf(absolute.getFileName());
         // resolveSibling("") is the parent folder.
-        for (String sibling : namesIn(absolute.resolveSibling(""))) {
-            if (!sibling.startsWith(dataName) || sibling.equals(dataName)) {
-                continue;
-            }
-            Path moved = absolute.resolveSibling(sibling);
+        return namesIn(absolute.resolveSibling("")).stream()
+                .filter(sibling -> sibling.startsWith(dataName) && !sibling.equals(dataName))
+                .map(absolute::resolveSibling)
+                .toList();
+    }
+
+    /** Looks for keyspaces in the former data directory, and returns the warning about them. */
+    private static List<String> warningFromMovedDirectory(Path dataDir) {
+        for (Path moved : movedDirectories(dataDir)) {
             // The name of a keyspace's folder is the keyspace's name, a dot and its cluster ID.
             List<String> names =
                     namesIn(moved.resolve("keyspaces")).stream()

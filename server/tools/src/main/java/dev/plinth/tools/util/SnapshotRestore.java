@@ -5,6 +5,7 @@ import dev.plinth.cli.Flag;
 import dev.plinth.cli.ParsedFlags;
 import dev.plinth.cli.ToolFailure;
 import dev.plinth.keyspaces.catalog.AccessRestrictions;
+import dev.plinth.keyspaces.catalog.AccessRules;
 import dev.plinth.keyspaces.catalog.Address;
 import dev.plinth.keyspaces.catalog.Catalog;
 import dev.plinth.keyspaces.catalog.Keyspace;
@@ -112,7 +113,10 @@ record SnapshotRestore(UtilContext context) {
                     Flag.texts(
                             "main-client-name",
                             "",
-                            "Admit these client names to the main store, and close it to unlisted ones; give it to all members (not a flag of etcdutl)"));
+                            "Admit these client names to the main store, and close it to unlisted ones; give it to all members (not a flag of etcdutl)"),
+                    Flag.bool(
+                            "main-admit-all",
+                            "Leave the main store open although it may have been closed to tenants later (not a flag of etcdutl)"));
 
     /**
      * The result of {@link Origin#writeTo}.
@@ -244,6 +248,9 @@ record SnapshotRestore(UtilContext context) {
                 if (!identity.joinsRunningCluster()) {
                     requireSufficientBump(result.furthestBehindClients(), bump);
                 }
+                if (!flags.isOn("main-admit-all")) {
+                    requireNoLaterTenants(identity.access(), toRestore, main.later(), data);
+                }
                 accessNotes = restrictAccess(database, identity.access(), toRestore, data);
                 completeMainStore(
                         database, dir, cluster, identity.clusterId(), result, bump, compat);
@@ -272,12 +279,48 @@ record SnapshotRestore(UtilContext context) {
 
     private static List<String> mainClients(ParsedFlags flags) throws ToolFailure {
         List<String> names = flags.texts("main-client-name");
+        if (!names.isEmpty() && flags.isOn("main-admit-all")) {
+            throw ToolFailure.badArguments("give either --main-client-name or --main-admit-all");
+        }
         try {
             NameRules.checkAddress(new Address(/* port= */ 0, /* serverNames= */ List.of(), names));
         } catch (RefusedException e) {
             throw ToolFailure.badArguments("--main-client-name: " + e.getMessage());
         }
         return names;
+    }
+
+    /**
+     * Throws if the main store would be open, although it may have been closed to tenants later.
+     */
+    private static void requireNoLaterTenants(
+            @Nullable AccessRestrictions access,
+            KeyspacesToRestore toRestore,
+            @Nullable LaterHistories later,
+            Path data)
+            throws IOException, ToolFailure {
+        AccessRules restored = toRestore.catalog().access();
+        if (restored.mainAdmitsOnlyListed() || (access != null && access.closesMain())) {
+            return;
+        }
+        List<String> lost = toRestore.createdLater().lost();
+        String sign = null;
+        if (!lost.isEmpty()) {
+            sign = "the main store's backup lacks the settings of " + MissingKeyspaces.names(lost);
+        } else if (later != null && later.mayHaveMissedTenants()) {
+            sign = "the backup has keyspaces, and their last settings cannot be read";
+        } else if (access == null && !restored.routesByName()) {
+            sign = RestoredAccessReport.tenantsOfMovedDirectory(data);
+        }
+        if (sign != null) {
+            throw ToolFailure.error(
+                    """
+                    the restored main store would admit every client, and so perhaps your tenants: %s.
+                    Repeat the command with --main-client-name NAMES on all members, to admit only these clients.
+                    If no keyspace had client names or server names, repeat it with --main-admit-all\
+                    """
+                            .formatted(sign));
+        }
     }
 
     /** Stores the restrictions, if any, and returns the lines that say whom the stores admit. */

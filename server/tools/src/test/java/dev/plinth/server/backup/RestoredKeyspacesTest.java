@@ -193,6 +193,22 @@ class RestoredKeyspacesTest {
     }
 
     @Test
+    void earlierStateNeedsADecisionIfTheLaterListCannotBeRead() throws IOException {
+        BackupSite.Cluster main = run(1, "open");
+        main.put("k", "later");
+        main.members.getFirst().work();
+        main.put("k", "last");
+        main.members.getFirst().work();
+        site.target.objects.put(site.target.names("/changes/").getLast(), new byte[40]);
+        moveTo("");
+        util(0, "restore --data-dir=a --to-revision=2");
+        keyspace("shop", 0xa);
+
+        assertThat(util(1, "restore --data-dir=b --to-revision=2")).contains("--main-admit-all");
+        util(0, "restore --data-dir=b --to-revision=2 --main-client-name=a");
+    }
+
+    @Test
     void lateMemberGetsTheIdOfTheOthers_butAnotherRestoreNeedsALargerBump() throws IOException {
         mainStoreThatIsClosedLater();
         String state = "--to-revision=2 --mark-compacted --history=" + mainHistory();
@@ -250,13 +266,16 @@ class RestoredKeyspacesTest {
         String first = mainStore(1);
         keyspace("shop", 0xa);
         assertThat(util(1, "restore --data-dir=a --history=" + first))
+                .contains("keyspace shop", "--main-client-name", "--main-admit-all");
+        assertThat(folder.resolve("a").toFile().list()).containsExactly("restore.unfinished");
+        assertThat(util(1, "restore --data-dir=a --main-admit-all --history=" + first))
                 .contains("keyspace shop" + LOST, "keyspace create NAME --from file:")
                 .contains("could not restore these keyspaces: shop\n")
                 .doesNotContain("keyspace restore NAME");
 
         mainStore(2);
         keyspace("blog", 0xb);
-        assertThat(util(1, "restore --data-dir=b --history=" + first))
+        assertThat(util(1, "restore --data-dir=b --main-client-name=a --history=" + first))
                 .contains("could not restore these keyspaces: shop\n", EXCLUDED + "blog.");
     }
 

@@ -217,7 +217,7 @@ class WholeRestoreIT {
                                     site.util(
                                             "backup restore --from "
                                                     + site.url()
-                                                    + " --data-dir copy")))
+                                                    + " --data-dir copy --main-admit-all")))
                     .contains("keyspace shop: it was created after the main store's backup ends");
             ok(site.ctl("keyspace delete shop --confirm shop"));
             ok(

@@ -311,6 +311,22 @@ class SnapshotRestoreTest {
                 .contains("the main store admits only client names admin, ops\n", "as cluster ");
     }
 
+    @Test
+    void stateFromBeforeTheTenantsOfTheOldDirectoryNeedsADecision() throws IOException {
+        Files.createDirectories(folder.resolve("a.old/keyspaces/shop.2e"));
+        assertThat(restore("snapshot.db --data-dir=a")).as("without names").isZero();
+
+        Files.createDirectories(folder.resolve("data.old/keyspaces/shop.2e"));
+        Files.createFile(folder.resolve("data.old/proxy"));
+        assertThat(restore("snapshot.db --data-dir=data")).isOne();
+        assertThat(errors()).contains("data.old", "--main-client-name", "--main-admit-all");
+        assertThat(folder.resolve("data").toFile().list()).containsExactly("restore.unfinished");
+        assertThat(restore("snapshot.db --data-dir=data --main-client-name=a")).isZero();
+        assertThat(restore("snapshot.db --data-dir=dat --main-admit-all")).isZero();
+        assertThat(restore("snapshot.db --data-dir=b --main-admit-all --main-client-name=a"))
+                .isNotZero();
+    }
+
     /** Scripts wait for etcdutl's last line. */
     @Test
     void defragmentationOfTheRestoredMemberLogsItsEnd() throws IOException {
