@@ -104,6 +104,8 @@ backup:
   encryptionSecret: ""
   # A ReadWriteMany claim, which all pods mount at /backup.
   existingClaim: ""
+  # Lets the first pod found an empty cluster although url has a backup, or cannot be read. Otherwise that pod waits.
+  startEmpty: false
   # Restores the main store and all keyspaces from the backup, instead of founding an empty cluster. It does nothing while
   # the ConfigMap names a cluster, or the first pod has a member. See "With the Helm chart" in docs/operate/disaster.md.
   restore:

@@ -1,4 +1,7 @@
-{{/* The init container that restores the cluster on the first pod. The other pods then join it as usual. */}}
+{{/*
+The init container that runs before the first pod founds a cluster. It restores the backup, and the other pods then join
+as usual. Without backup.restore.enabled, it only makes sure that there is no backup.
+*/}}
 {{- define "plinth.restoreContainer" -}}
 {{- $backup := .Values.backup -}}
 {{- $first := printf "%s-0" (include "plinth.name" .) -}}
@@ -20,14 +23,26 @@ command:
       echo "restoring nothing, because the ConfigMap names cluster $(cat /etc/plinth/cluster/cluster-id)"
       exit 0
     fi
+    {{- if not ($backup.restore).enabled }}
+    if found=$(plinth util backup list "$@" 2>&1); then
+      advice="backup.url has the backup of another cluster. To restore it, set backup.restore.enabled. For an empty cluster, choose another backup.url"
+    else
+      case "$found" in *"there is no backup at this URL"*) exit 0 ;; esac
+      advice="backup.url cannot be read, and may have a backup. Fix that error"
+    fi
+    printf '%s\n' "$found" "founding no cluster: $advice, or set backup.startEmpty. After a change of the values, delete this pod" >&2
+    exit 1
+    {{- else }}
     # One keyspace that the backup lacks must not keep the others from starting.
     plinth util backup restore --data-dir="$data" "$@" || has_member
+    {{- end }}
   - restore
 args:
   - {{ printf "--from=%s" $backup.url | quote }}
   {{- if $backup.encryptionSecret }}
   - --key-file=/etc/plinth/backup/key
   {{- end }}
+  {{- if ($backup.restore).enabled }}
   {{- with $backup.restore.toTime }}
   - {{ printf "--to-time=%s" . | quote }}
   {{- end }}
@@ -38,6 +53,7 @@ args:
   - --initial-cluster={{ $first }}={{ $url }}
   {{- range $backup.restore.extraArgs }}
   - {{ quote . }}
+  {{- end }}
   {{- end }}
 env:
   - name: POD_NAME

@@ -8,7 +8,7 @@
 {{- $isReplica := eq $role "replica" }}
 {{- /* A warm voter does not help the clients of the replicas' Service. */}}
 {{- $waitsForWarmUp := and (not (empty $.Values.waitForWarmUp)) (not $isReplica) }}
-{{- $restores := and ($backup.restore).enabled (not $isReplica) }}
+{{- $readsBackup := and $backup.url (or ($backup.restore).enabled (not $backup.startEmpty)) (not $isReplica) }}
 {{- with $ }}
 ---
 apiVersion: apps/v1
@@ -69,7 +69,7 @@ spec:
             {{- list (dict "weight" 100 "podAffinityTerm" $term) | toYaml | nindent 12 }}
           {{- end }}
       {{- end }}
-      {{- if $restores }}
+      {{- if $readsBackup }}
       initContainers:
         - {{ include "plinth.restoreContainer" . | indent 10 | trim }}
       {{- end }}
@@ -209,7 +209,7 @@ spec:
           persistentVolumeClaim:
             claimName: {{ quote . }}
         {{- end }}
-        {{- if $restores }}
+        {{- if $readsBackup }}
         - name: cluster-record
           configMap:
             name: {{ $name }}-cluster

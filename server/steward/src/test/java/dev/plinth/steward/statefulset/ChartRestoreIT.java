@@ -24,8 +24,9 @@ import org.snakeyaml.engine.v2.api.LoadSettings;
 
 /** Runs the chart's init container, with folders for its volumes, and then a member on them. */
 class ChartRestoreIT {
-    private static final String VALUES =
-            "backup.url=file:///backup/db,backup.existingClaim=backups,backup.restore.enabled=true";
+    private static final String BACKUP =
+            "backup.url=file:///backup/db,backup.existingClaim=backups";
+    private static final String VALUES = BACKUP + ",backup.restore.enabled=true";
 
     @TempDir Path dir;
 
@@ -83,8 +84,38 @@ class ChartRestoreIT {
     }
 
     @Test
+    void emptyClusterIsFoundedBesideABackupOnlyOnRequest() throws IOException {
+        for (String values : List.of("replicaCount=3", BACKUP + ",backup.startEmpty=true")) {
+            assertThat(pod(values).getAsJsonObject().has("initContainers")).isFalse();
+        }
+        JsonElement container = at(pod(BACKUP), "initContainers.0");
+        runContainer(container, "db-plinth-0").succeeded();
+
+        Path backup = Files.createFile(dir.resolve("backup/db"));
+        CommandRun unreadable = runContainer(container, "db-plinth-0");
+        assertThat(unreadable.exitCode()).isOne();
+        assertThat(unreadable.stderr()).contains("cannot be read", "backup.startEmpty");
+        Files.delete(backup);
+
+        try (ServerProcess member = start(dir.resolve("lost"))) {
+            ctl(port, "backup now");
+            var _ = member.stop();
+        }
+        CommandRun refused = runContainer(container, "db-plinth-0");
+        assertThat(refused.exitCode()).isOne();
+        assertThat(refused.stderr()).contains("backup.restore.enabled", "backup.startEmpty");
+        assertThat(dir.resolve("data")).isEmptyDirectory();
+
+        runContainer(container, "db-plinth-1").succeeded();
+        Path record = Files.writeString(dir.resolve("cluster-record/cluster-id"), "c1");
+        runContainer(container, "db-plinth-0").succeeded();
+        Files.delete(record);
+        Files.move(dir.resolve("lost"), dir.resolve("data/data"));
+        runContainer(container, "db-plinth-0").succeeded();
+    }
+
+    @Test
     void onlyTheFirstPodOfASetWithoutAClusterRestores() throws IOException {
-        assertThat(pod("backup.url=s3://a/b").getAsJsonObject().has("initContainers")).isFalse();
         assertThat(ChartValuesIT.helm("template", "backup.restore.enabled=true").stderr())
                 .contains("needs backup.url");
         JsonElement pod = pod(VALUES);

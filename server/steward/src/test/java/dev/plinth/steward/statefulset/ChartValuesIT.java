@@ -107,8 +107,9 @@ class ChartValuesIT {
 
     @Test
     void serverTakesEveryFlagOfTheChart() throws Exception {
+        // The init container that looks for a backup has the flags of another program.
         List<String> flags =
-                helm("template", EVERYTHING)
+                helm("template", EVERYTHING + ",backup.startEmpty=true")
                         .succeeded()
                         .stdout()
                         .lines()
