@@ -90,6 +90,31 @@ class MembershipControllerTest {
         assertThat(outcome(world.member(1).remove(3))).isEmpty();
     }
 
+    /** Each check counts on the other's member, and member 2 then has the only replica left. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void twoRemovalsAtOnceLeaveEachKeyspaceAWorkingMajority(boolean isLastReplicaHung) {
+        begin(3, 3);
+        if (isLastReplicaHung) {
+            hang(2, 2);
+        }
+        var _ = world.member(1).remove(1);
+        var _ = world.member(3).remove(3);
+        for (int i = 0; i < 1000 && world.leaving.size() < 2; i++) {
+            world.pass(0.001);
+        }
+        assertThat(world.leaving).as("both have passed the check").hasSize(2);
+        world.pass(10);
+
+        if (isLastReplicaHung) {
+            assertThat(world.group(2).voterMembers()).containsExactly(1L, 2L, 3L);
+            assertThat(world.listed).hasSize(3);
+        } else {
+            assertThat(world.listed).containsOnlyKeys(2L);
+            world.assertAllFollow();
+        }
+    }
+
     /** The reports cannot show that a replica of a quiescent group hangs. The probe does. */
     @Test
     void stalledRemovalIsGivenUpAndTheMemberComesBack() {
