@@ -265,6 +265,22 @@ class OwnershipTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    void lastUploadOfADeposedLeaderIsNoOtherCluster(boolean isOld) throws IOException {
+        forgetOwners(isOld);
+        Member successor = original.start();
+        successor.leads = true;
+        assertThat(successor.backup.upload()).isTrue();
+        original.put("key", "late");
+        leader.backup.stop();
+        assertThat(newest()).isEqualTo("late");
+
+        while (successor.backup.maintain()) {}
+        assertThat(others(successor)).isEmpty();
+        assertThat(site.log.text()).doesNotContain("competing history");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
     void leaderThatHasSkippedTheRowTakesTheIdFromTheBackup(boolean hasGap) throws IOException {
         HistoryId id = leader.historyId();
         original.members.clear();

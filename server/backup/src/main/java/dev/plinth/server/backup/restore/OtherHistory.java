@@ -59,7 +59,7 @@ public record OtherHistory(
         for (Candidate each : all.reversed()) {
             BackupHistory history = each.history();
             boolean isOwn =
-                    (history.ownerId().equals(owner.id()) && log.contains(each.last()))
+                    (mayBeOf(history, owner) && log.contains(each.last()))
                             || Succession.isEarlierGroup(history, label);
             if (!isOwn && !covered.contains(history.lastSegment())) {
                 covered.addAll(succession.past(history));
@@ -67,6 +67,12 @@ public record OtherHistory(
             }
         }
         return others;
+    }
+
+    /** An upgraded cluster's earlier leaders, of releases up to 0.5.0, have named no owner. */
+    private static boolean mayBeOf(BackupHistory history, HistoryId owner) throws IOException {
+        return history.ownerId().equals(owner.id())
+                || (history.owner() == null && owner.beginning() == Beginning.UPGRADED);
     }
 
     private static OtherHistory describe(Candidate other, HistoryId own, boolean isCurrent)
