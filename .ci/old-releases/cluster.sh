@@ -7,7 +7,7 @@ peer_port=$((base + 3))
 declare -A ports=([main]=$base [shop]=$((base + 1)) [blog]=$((base + 2)))
 
 scratch=$(mktemp -d)
-# The process IDs by the members' numbers.
+# The process IDs by the members' numbers. Other processes that must end with the script use other numbers.
 pids=()
 trap '[ ${#pids[@]} = 0 ] || kill -9 "${pids[@]}" || true; rm -rf "$scratch"' EXIT
 
@@ -21,7 +21,8 @@ ctl() {
   "$PLINTH_PEERS/bin/etcdctl" --endpoints "$(url "$1" "${ports[$2]}")" --dial-timeout 120s --command-timeout 120s "${@:3}"
 }
 old_ctl() { "$old" ctl --endpoints "$(url 1 "$base")" --dial-timeout 120s --command-timeout 120s "$@"; }
-hash_of() { ctl "$1" "$2" get ready && ctl "$1" "$2" endpoint hashkv | cut -d, -f2; }
+# usage: hash_of MEMBER STORE [FLAG]...
+hash_of() { ctl "$1" "$2" get ready && ctl "$1" "$2" endpoint hashkv "${@:3}" | cut -d, -f2; }
 
 # usage: start MEMBER PROGRAM BACKUP_FOLDER [FLAG]...
 start() {
@@ -43,8 +44,9 @@ create_keyspaces() {
 }
 
 old_backup_now() {
-  old_ctl backup now >/dev/null
-  for store in shop blog; do old_ctl backup now --keyspace $store >/dev/null; done
+  local store
+  old_ctl backup now >/dev/null || return
+  for store in shop blog; do old_ctl backup now --keyspace $store >/dev/null || return; done
 }
 
 kill_all() {
