@@ -46,11 +46,14 @@ apply_cgroup() {
       read -r period <"$at/cpu.cfs_period_us"; then
       limit_cores "$quota" "$period"
     fi
-    for file in "$at/memory.max" "$at/memory.limit_in_bytes"; do
-      if [ -r "$file" ] && read -r bytes <"$file"; then
-        limit_memory "$bytes"
-      fi
-    done
+    if [ -r "$at/memory.max" ] && read -r bytes <"$at/memory.max"; then
+      earlier_mib=$memory_mib
+      limit_memory "$bytes"
+      # Under v2, the JDK tells a program only the limit of its own group, and not that of a slice or a pod above it.
+      [ "$group" = "${2%/}" ] || [ "$memory_mib" = "$earlier_mib" ] || has_unseen_limit=yes
+    elif [ -r "$at/memory.limit_in_bytes" ] && read -r bytes <"$at/memory.limit_in_bytes"; then
+      limit_memory "$bytes"
+    fi
     if [ -r "$at/pids.max" ] && read -r quota <"$at/pids.max" && [ "$quota" != max ] &&
       read -r used <"$at/pids.current"; then
       limit_tasks "$quota" "$used"

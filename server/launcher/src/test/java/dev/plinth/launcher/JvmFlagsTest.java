@@ -138,6 +138,16 @@ class JvmFlagsTest {
     }
 
     @Test
+    void aMemberLearnsTheLimitOfAParentGroupIfThatIsLower() throws IOException {
+        write("proc/self/cgroup", "0::/db.slice/plinth.service");
+        write("sys/fs/cgroup/db.slice/memory.max", "1073741824");
+        write("sys/fs/cgroup/db.slice/plinth.service/memory.max", "max");
+        assertThat(flags("PLINTH_JAVA_OPTS", "")).contains("-Xmx256m", "-Dplinth.memory.mib=1024");
+        write("sys/fs/cgroup/db.slice/plinth.service/memory.max", "536870912");
+        assertThat(flags("PLINTH_JAVA_OPTS", "")).noneMatch(flag -> flag.contains("memory.mib"));
+    }
+
+    @Test
     void theWarmUpLearnsTheQuotaAndNeedsTheOptimizingCompiler() throws IOException {
         write("sys/fs/cgroup/cpu.max", "75000 100000");
         assertThat(flags("PLINTH_JAVA_OPTS", "")).contains("-Dplinth.warmUp.millicores=750");
