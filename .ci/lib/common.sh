@@ -12,11 +12,24 @@ need() { # PROGRAM PACKAGE: installs the Debian package if the program is missin
   DEBIAN_FRONTEND=noninteractive apt-get -qq install -y --no-install-recommends "$2" >/dev/null
 }
 
+# Whether tests can limit CPU time, memory and disks in groups of their own. Under cgroup v2, a group that has processes
+# cannot pass these controllers on, unless it is the machine's root. By default, a container sees only such a group.
+enable_control_groups() {
+  local top=/sys/fs/cgroup
+  if [ -e $top/cgroup.controllers ]; then
+    echo +cpu +memory +io 2>/dev/null >$top/cgroup.subtree_control
+  else
+    [ -w $top/cpu ] && [ -w $top/memory ] && [ -w $top/blkio ]
+  fi
+}
+
 # [PEERS]: ends the script at once, instead of after the first tests, if something is missing that it cannot install.
 require_machine() {
   local bin=${1:-.peers}/bin problem=
   if [ "$(id -u)" != 0 ]; then
     problem="needs root, because tests mount file systems and make network namespaces"
+  elif ! enable_control_groups; then
+    problem="needs control groups for CPU, memory and disks. Start a container with --privileged --cgroupns=host"
   elif ! command -v apt-get >/dev/null; then
     problem="needs Debian, from which it takes etcd and other programs"
   elif ! ./plinth --print-java-home >/dev/null; then

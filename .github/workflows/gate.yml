@@ -19,7 +19,8 @@ jobs:
     container:
       # The gate takes etcd from Debian. Its tests mount file systems and make network namespaces.
       image: debian:bookworm
-      # Without an init process, the members that tests kill would stay as zombies.
+      # Without an init process, the members that tests kill would stay as zombies. Under cgroup v2, tests can
+      # limit memory and disks only in the host's cgroup namespace.
       options: --privileged --init --cgroupns=host
       volumes:
         - /dev:/dev
