@@ -33,6 +33,7 @@ public final class WebConsole implements HttpPages {
                     "disks",
                     "insight",
                     "keys",
+                    "latency",
                     "leases",
                     "metrics",
                     "protobuf",

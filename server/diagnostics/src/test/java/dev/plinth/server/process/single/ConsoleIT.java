@@ -149,7 +149,8 @@ class ConsoleIT {
         browser.open("http://" + server.endpoint() + "/console");
         browser.await(SHOWN);
         browser.click("#examine");
-        browser.await("document.querySelector('#findings td') !== null");
+        browser.click("#notes-summary");
+        browser.await("document.querySelector('#notes td').checkVisibility()");
         browser.click("#du button");
         browser.await("document.querySelector('#du-rows td') !== null");
         browser.click("#show-leases");
@@ -224,13 +225,13 @@ class ConsoleIT {
 
     @Test
     void beginsWithTheStateAndNamesTheRelease() {
-        assertThat(browser.text("document.getElementById('findings').textContent"))
+        assertThat(browser.text("document.getElementById('notes').textContent"))
                 .contains("no continuous backup");
         assertThat(browser.text("document.querySelector('h1').textContent"))
                 .startsWith("Plinth " + Build.OWN.version() + " as etcd ");
         assertThat(browser.text("document.getElementById('members').textContent"))
                 .contains("sync p99 ≤ ");
-        assertThat(browser.text(SECTIONS)).startsWith("h-alarms h-doctor h-members h-latency ");
+        assertThat(browser.text(SECTIONS)).startsWith("h-alarms h-members h-doctor h-latency ");
     }
 
     @Test

@@ -1,5 +1,8 @@
 // The member's public API, on behalf of whoever logged in. Nothing is sent that changes anything.
 
+/** Without a limit, the page would go on calling a member healthy that hangs. */
+const PAGE_MILLIS = 15_000;
+
 let token = '';
 
 // plinth ctl console prints an address with a key. The key leaves the address bar, and lasts as long as the tab.
@@ -39,7 +42,7 @@ export async function call(path, body) {
 }
 
 export async function page(path) {
-  return (await fetch(path, { headers: keyHeader })).text();
+  return (await fetch(path, { headers: keyHeader, signal: AbortSignal.timeout(PAGE_MILLIS) })).text();
 }
 
 export async function logIn(name, password) {

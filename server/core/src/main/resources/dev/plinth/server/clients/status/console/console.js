@@ -1,55 +1,15 @@
 // What the member says of itself, asked again every other second while the page is looked at.
-import { call, logIn, logOut, page, wantsLogin } from './calls.js';
-import { askOthers, diskState, diskStateOfOther, STUTTER_SHARE } from './disks.js';
+import { call, isRelayed, logIn, logOut, page, wantsLogin } from './calls.js';
+import { askOthers, diskAlarms, diskAlarmsOfOther, diskState, diskStateOfOther } from './disks.js';
 import { examine } from './insight.js';
-import { histogram, labelValues, observations, parseMetrics, quantile, series, total } from './metrics.js';
+import { showLatency } from './latency.js';
+import { parseMetrics, series, total } from './metrics.js';
 import { nameText } from './values.js';
 import { byId, bytes, duration, element, facts, grouped, hexId, number, short, table } from './view.js';
 import './keys.js';
 import './leases.js';
 
 const REFRESH_MILLIS = 2000;
-
-function chart(title, buckets) {
-  const count = observations(buckets);
-  const made = element('div', undefined, 'chart');
-  const line = element('p', title);
-  const summary = count
-    ? `${grouped(count)} · p50 ≤ ${duration(quantile(buckets, .5))} · p99 ≤ ${duration(quantile(buckets, .99))}`
-    : 'nothing yet';
-  line.append(element('b', summary));
-  made.append(line);
-  if (!count) return made;
-  const first = buckets.findIndex((one) => one.count), last = buckets.findLastIndex((one) => one.count);
-  const shown = buckets.slice(Math.max(0, first - 1), last + 2);
-  const most = Math.max(...shown.map((one) => one.count));
-  const bars = element('div', undefined, 'bars');
-  bars.setAttribute('role', 'img');
-  bars.setAttribute('aria-label', `${title}: ${shown.filter((one) => one.count)
-    .map((one) => `${one.count} up to ${duration(one.bound)}`).join(', ')}`);
-  for (const one of shown) {
-    const bar = element('i');
-    // Roots, so that the few slow ones can be seen beside the many.
-    bar.style.height = one.count ? `max(2px, ${100 * Math.sqrt(one.count / most)}%)` : '0';
-    bar.title = `${one.count} up to ${duration(one.bound)}`;
-    bars.append(bar);
-  }
-  const axis = element('div', undefined, 'axis');
-  axis.append(element('span', duration(shown[0].bound)), element('span', duration(shown[shown.length - 1].bound)));
-  made.append(bars, axis);
-  return made;
-}
-
-function showLatency(metrics) {
-  const requests = labelValues(metrics, 'etcd_server_request_duration_seconds_count', 'type')
-    .map((type) => ({ title: type, buckets:
-      histogram(metrics, 'etcd_server_request_duration_seconds', (labels) => labels.type === type) }))
-    .filter((one) => observations(one.buckets)).sort((a, b) => observations(b.buckets) - observations(a.buckets));
-  byId('latency').replaceChildren(
-    chart('Log sync', histogram(metrics, 'etcd_disk_wal_fsync_duration_seconds')),
-    chart('Database commit', histogram(metrics, 'etcd_disk_backend_commit_duration_seconds')),
-    ...requests.map((one) => chart(`Request ${one.title}`, one.buckets)));
-}
 
 /** Areas of one bar: class, words, bytes. */
 function map(title, parts, className) {
@@ -91,33 +51,14 @@ const REMEDIES = {
   'no leader': 'No member is elected, so nothing can be written or read for certain. Start members until more than half of them run, and see that they reach each other.',
 };
 
-/** What is wrong with the disk of the log, also if clients do not notice it. */
-function diskTrouble(metrics) {
-  const { directory, device } = series(metrics, 'plinth_wal_location')[0]?.labels || {};
-  const where = directory ? ` in ${nameText(directory)} on ${nameText(device)}` : '';
-  const stalled = total(metrics, 'plinth_wal_stall_seconds') > 0, spare = total(metrics, 'plinth_server_spare_voters');
-  if (stalled) {
-    const margin = spare > 0 ? `At most ${spare} more ${spare === 1 ? 'voter' : 'voters'} can fail` : 'The cluster has no spare member';
-    return [`The disk of the log${where} stalls. ${margin} meanwhile. Look at the kernel’s log, and stop no other member.`];
-  }
-  return total(metrics, 'plinth_wal_slow_sync_ratio') >= STUTTER_SHARE
-    ? [`The disk of the log${where} was slow for much of the last minute. Look for a throttled volume, or another program that writes to it.`] : [];
-}
-
-/** Whether a read from a database file hangs. The member still serves what it has in memory. */
-function readTrouble(metrics) {
-  return total(metrics, 'plinth_disk_read_stall_seconds') > 0
-    ? ['A read from the database file hangs. Look at the kernel’s log, and stop no other member.'] : [];
-}
-
 // The status tells alarms as "memberID:123 alarm:NOSPACE ", and other complaints in words.
-function showAlarms(errors, diskTexts) {
-  byId('alarms-section').hidden = errors.length + diskTexts.length === 0;
+function showAlarms(errors, moreTexts) {
+  byId('alarms-section').hidden = errors.length + moreTexts.length === 0;
   const texts = errors.map((error) => {
     const alarm = /memberID:(\d+) alarm:(\w+)/.exec(error);
     if (alarm) return `${alarm[2]} on member ${hexId(alarm[1])}. ${REMEDIES[alarm[2]] || ''}`;
     return `${error}. ${error.endsWith('no leader') ? REMEDIES['no leader'] : ''}`;
-  }).concat(diskTexts);
+  }).concat(moreTexts);
   // An alert is read aloud when it changes.
   if ([...byId('alarms').children].map((one) => one.textContent).join() === texts.join()) return;
   byId('alarms').replaceChildren(...texts.map((text) => element('li', text)));
@@ -125,7 +66,20 @@ function showAlarms(errors, diskTexts) {
 
 const roleOf = (member, leader) => (member.ID === leader ? 'leader' : member.isLearner ? 'learner' : 'follower');
 
+const nameOf = (member) => (member.name ? nameText(member.name) : hexId(member.ID));
+
+const isReached = (member, metrics) =>
+  series(metrics, 'etcd_network_active_peers').some((one) => one.labels.Remote === hexId(member.ID) && one.value > 0);
+
+/** A member can be healthy while the cluster has no spare member left. */
+function alarmsOfOther(member, metrics) {
+  return member.isLearner || isReached(member, metrics) ? diskAlarmsOfOther(nameOf(member), member.ID)
+    : [`${nameOf(member)} is not reached. See that it runs, and stop no other member.`];
+}
+
+/** Links to the members' own consoles. Whoever uses plinth ctl console has usually not enabled those. */
 function addresses(urls) {
+  if (isRelayed) return urls.join(' ');
   const made = element('span');
   urls.forEach((url, at) => {
     const link = element('a', url);
@@ -139,11 +93,10 @@ function addresses(urls) {
 function showMembers(members, status, metrics) {
   const own = status.header.member_id, leads = status.leader === own;
   const stored = new Map(series(metrics, 'plinth_raft_member_match_index').map((one) => [one.labels.member, one.value]));
-  const reached = new Set(series(metrics, 'etcd_network_active_peers').filter((one) => one.value > 0).map((one) => one.labels.Remote));
   const state = (member) => {
     if (!member.name) return element('span', 'not started', 'bad');
     if (member.ID === own) return element('span', 'this member', 'good');
-    return reached.has(hexId(member.ID)) ? element('span', 'reached', 'good') : element('span', 'not reached', 'bad');
+    return isReached(member, metrics) ? element('span', 'reached', 'good') : element('span', 'not reached', 'bad');
   };
   const behind = (member) => {
     const index = stored.get(hexId(member.ID));
@@ -199,6 +152,7 @@ function verdict(text, isGood) {
   byId('verdict').className = isGood ? 'good' : 'bad';
 }
 
+let answeredAt;
 let examinedState = '';
 
 /** Each examination is a line in the audit log, so the page repeats it only when the state changes. */
@@ -210,19 +164,24 @@ function examineIfChanged() {
 
 async function refresh() {
   try {
-    const [status, members, metricsText, ready, live, disk] = await Promise.all([
+    const [status, list, metricsText, ready, live, disk] = await Promise.all([
       call('/v3/maintenance/status'), call('/v3/cluster/member/list'),
       page('/metrics'), page('/readyz?verbose'), page('/livez?verbose'),
       page('/livez/disk_stall?verbose')]);
     const metrics = parseMetrics(metricsText);
     const checks = [...new Set((ready + live + disk).split('\n'))].filter((line) => line.startsWith('['));
-    askOthers(members.members || [], status.header.member_id);
-    showMembers(members.members || [], status, metrics);
+    const members = (list.members || []).sort((a, b) => nameOf(a).localeCompare(nameOf(b), 'en', { numeric: true }));
+    const ownId = status.header.member_id, name = nameOf(members.find((one) => one.ID === ownId) || { ID: ownId });
+    byId('own-name').textContent = name;
+    document.title = `${name} · Plinth console`;
+    askOthers(members, ownId);
+    showMembers(members, status, metrics);
     showMember(status, metrics, checks);
     showSpace(status, metrics);
     showLatency(metrics);
-    const diskTexts = [...diskTrouble(metrics), ...readTrouble(metrics)];
-    showAlarms(status.errors || [], diskTexts);
+    const diskTexts = diskAlarms(name, metrics);
+    const otherTexts = members.filter((one) => one.ID !== ownId).flatMap((one) => alarmsOfOther(one, metrics));
+    showAlarms(status.errors || [], [...diskTexts, ...otherTexts]);
     showActivity(metrics);
     const failed = checks.filter((line) => line.startsWith('[-]')).length;
     // The check of the disk fails even while the member serves.
@@ -230,7 +189,9 @@ async function refresh() {
     if (serves && diskTexts.length) verdict('Serves, but its disk is slow', false);
     else if (failed) verdict(`Not healthy: ${failed} of ${checks.length} checks fail`, false);
     else if ((status.errors || []).length) verdict('Healthy, but there is an alarm', false);
+    else if (otherTexts.length) verdict('Healthy, but another member is not', false);
     else verdict('Healthy', true);
+    answeredAt = new Date();
     byId('login').hidden = true;
     document.querySelector('main').hidden = false;
     examineIfChanged();
@@ -238,7 +199,8 @@ async function refresh() {
     const isRefused = wantsLogin(failure);
     if (isRefused) byId('session').hidden = document.querySelector('main').hidden = true;
     byId('login').hidden = !isRefused;
-    verdict(isRefused ? 'Log in to see more' : `No answer: ${failure.message}`, false);
+    const age = answeredAt ? `. This page shows the state at ${answeredAt.toLocaleTimeString()}` : '';
+    verdict(isRefused ? 'Log in to see more' : `No answer: ${failure.message}${age}`, false);
   }
 }
 

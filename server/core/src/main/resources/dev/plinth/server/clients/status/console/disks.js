@@ -1,9 +1,10 @@
 // The state of each member's disk. A member serves its clients while its disk is slow, so only its metrics tell.
 import { isRelayed, page } from './calls.js';
-import { histogram, labelValues, observations, parseMetrics, quantile, total } from './metrics.js';
+import { histogram, labelValues, observations, parseMetrics, quantile, series, total } from './metrics.js';
+import { nameText } from './values.js';
 import { duration, element, hexId } from './view.js';
 
-export const STUTTER_SHARE = 0.1;
+const STUTTER_SHARE = 0.1;
 
 /** The last metrics of the other members by their IDs; null for one that has not answered. */
 const others = new Map();
@@ -30,6 +31,25 @@ export function diskState(metrics) {
   const syncs = histogram(metrics, 'etcd_disk_wal_fsync_duration_seconds');
   return observations(syncs) ? `sync p99 ≤ ${duration(quantile(syncs, .99))}` : 'no sync yet';
 }
+
+/** What is wrong with a member's disk, also if its clients do not notice it. */
+export function diskAlarms(name, metrics) {
+  const { directory, device } = series(metrics, 'plinth_wal_location')[0]?.labels || {};
+  const disk = `The disk of ${name}${directory ? ` (${nameText(device)}, with the log in ${nameText(directory)})` : ''}`;
+  const advice = 'Look at the kernel’s log, and stop no other member.';
+  const alarms = [];
+  if (total(metrics, 'plinth_wal_stall_seconds') > 0) {
+    const spare = total(metrics, 'plinth_server_spare_voters');
+    const margin = spare > 0 ? `At most ${spare} more ${spare === 1 ? 'voter' : 'voters'} can fail` : 'The cluster has no spare member';
+    alarms.push(`${disk} stalls. ${margin} meanwhile. ${advice}`);
+  } else if (total(metrics, 'plinth_wal_slow_sync_ratio') >= STUTTER_SHARE) {
+    alarms.push(`${disk} was slow for much of the last minute. Look for a throttled volume, or another program that writes to it.`);
+  }
+  if (total(metrics, 'plinth_disk_read_stall_seconds') > 0) alarms.push(`A read from the database file of ${name} hangs. ${advice}`);
+  return alarms;
+}
+
+export const diskAlarmsOfOther = (name, id) => (others.get(id) ? diskAlarms(name, others.get(id)) : []);
 
 export function diskStateOfOther(id) {
   if (!isRelayed) return element('span', 'see its console', 'soft');

@@ -25,17 +25,33 @@ function tell(output, text, isBad) {
 
 const reason = (failure) => (failure.code === 12 ? 'This needs a member that runs Plinth.' : failure.message);
 
+/** A browser would break a line after each hyphen of a flag. */
+function withWholeFlags(text) {
+  const made = element('span');
+  made.append(...text.split(/(--[a-z-]+)/).map((part, at) => (at % 2 ? element('span', part, 'flag') : part)));
+  return made;
+}
+
+/** Notes are folded, so that they do not push the latencies off the first screen. */
+function showFindings(findings) {
+  const show = (id, some) => table(byId(id), [short('Level'), short('Topic'), 'Finding', 'Remedy'], some.map((one) => [
+    element('span', one.level.toLowerCase(), one.level === 'NOTE' ? 'soft' : 'bad'), one.topic, one.text, withWholeFlags(one.remedy)]));
+  const notes = findings.filter((one) => one.level === 'NOTE');
+  show('findings', findings.filter((one) => one.level !== 'OK' && one.level !== 'NOTE'));
+  show('notes', notes);
+  byId('notes-section').hidden = notes.length === 0;
+  byId('notes-summary').textContent = `Notes on ${[...new Set(notes.map((one) => one.topic))].join(', ')}`;
+}
+
 /** Shows the member's findings, and its release: the status names only a version of etcd. */
 export async function examine() {
   try {
     const { findings, version } = await call('/v3/plinth/doctor');
     byId('version').textContent = version.replace(/^Plinth /, '');
-    const faults = findings.filter((one) => one.level !== 'OK');
-    table(byId('findings'), [short('Level'), short('Topic'), 'Finding', 'Remedy'], faults.map((one) => [
-      element('span', one.level.toLowerCase(), one.level === 'NOTE' ? 'soft' : 'bad'), one.topic, one.text, one.remedy]));
-    tell('examined', `In order at ${new Date().toLocaleTimeString()}: ${findings.filter((one) => one.level === 'OK').map((one) => one.topic).join(', ') || 'nothing'}`);
+    showFindings(findings);
+    tell('examined', `Examined at ${new Date().toLocaleTimeString()}. In order: ${findings.filter((one) => one.level === 'OK').map((one) => one.topic).join(', ') || 'nothing'}`);
   } catch (failure) {
-    byId('findings').replaceChildren();
+    showFindings([]);
     tell('examined', reason(failure), true);
   }
 }
