@@ -2,6 +2,7 @@ package dev.plinth.server.process.hostile;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.plinth.server.harness.MemoryGroup;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.server.process.hostile.ContainerLoads.Load;
 import io.grpc.StatusRuntimeException;

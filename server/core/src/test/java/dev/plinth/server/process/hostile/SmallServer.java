@@ -25,6 +25,7 @@ import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.harness.Http;
 import dev.plinth.server.harness.KeyspaceSwitch;
 import dev.plinth.server.harness.LoopbackPorts;
+import dev.plinth.server.harness.MemoryGroup;
 import dev.plinth.server.harness.ServerProcess;
 import dev.plinth.walio.peers.Launcher;
 import io.grpc.CallOptions;

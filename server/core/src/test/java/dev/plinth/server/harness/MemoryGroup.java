@@ -1,15 +1,14 @@
-package dev.plinth.server.process.hostile;
+package dev.plinth.server.harness;
 
 import static org.junit.jupiter.api.Assumptions.abort;
 
-import dev.plinth.server.harness.ServerProcess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
 /** A control group that limits memory, without swap, as a container runtime does. */
-final class MemoryGroup implements AutoCloseable {
+public final class MemoryGroup implements AutoCloseable {
     private static final Path MOUNT = Path.of("/sys/fs/cgroup");
 
     private final Path group;
@@ -19,7 +18,7 @@ final class MemoryGroup implements AutoCloseable {
     }
 
     /** Skips the test if this user cannot create such a group. */
-    static MemoryGroup of(long bytes) throws IOException {
+    public static MemoryGroup of(long bytes) throws IOException {
         boolean isVersion2 = Files.exists(MOUNT.resolve("cgroup.controllers"));
         Path parent = isVersion2 ? MOUNT : MOUNT.resolve("memory");
         if (!Files.isDirectory(parent) || !Files.isWritable(parent)) {
@@ -44,13 +43,13 @@ final class MemoryGroup implements AutoCloseable {
     }
 
     /** A wrapper that runs a command in this group. The process keeps its id. */
-    List<String> runner() {
+    public List<String> runner() {
         String processes = group.resolve("cgroup.procs").toString();
         return List.of("sh", "-c", "echo $$ >\"$0\" && exec \"$@\"", processes);
     }
 
     /** The memory of a process that the kernel cannot reclaim; 0 if it has ended. */
-    static long anonymousMiB(ServerProcess server) {
+    public static long anonymousMiB(ServerProcess server) {
         try {
             return Files.readAllLines(Path.of("/proc/" + server.handle().pid() + "/status"))
                     .stream()
