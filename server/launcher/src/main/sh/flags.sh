@@ -6,6 +6,7 @@
 # shellcheck source=server/launcher/src/main/sh/limits.sh
 . "$scripts/limits.sh"
 find_cgroup_limits "$system_root"
+quota_millicores=$millicores
 
 # Prints its arguments, except for the flags that the user sets too. The JVM does not start with two collectors.
 defaults() {
@@ -101,11 +102,14 @@ ctl_flags() {
   tool_heap_flags
 }
 
-# Sets "millicores" and "memory_mib" to what the JVM may use.
+# Sets "millicores" and "memory_mib" to what the JVM may use, and "jvm_millicores" to the CPU time that it assumes.
+# Users often give the JVM in a small pod more processors with ActiveProcessorCount, but that does not raise the quota.
 find_resources() {
   find_host_limits "$system_root"
+  jvm_millicores=$millicores
   if user_value -XX:ActiveProcessorCount=; then
-    case $value in 0* | *[!0-9]*) ;; *) millicores=$((1000 * value)) ;; esac
+    case $value in 0* | *[!0-9]*) ;; *) millicores=$((1000 * value)) jvm_millicores=$((1000 * value)) ;; esac
+    limit_cores "$quota_millicores" 1000
   fi
   ! user_mib -XX:MaxRAM= || memory_mib=$value
 }
@@ -163,11 +167,11 @@ tool_heap_flags() {
 thread_flags() {
   cores=$((1 + (tasks > member_tasks ? (tasks - member_tasks) / 4 : 0)))
   if [ $((1000 * cores)) -lt "$millicores" ] && ! user_sets -XX:ActiveProcessorCount; then
-    millicores=$((1000 * cores))
+    millicores=$((1000 * cores)) jvm_millicores=$((1000 * cores))
     echo "-XX:ActiveProcessorCount=$cores"
   fi
-  [ "$millicores" -le 3000 ] || defaults -XX:-UseDynamicNumberOfCompilerThreads
-  [ "$millicores" -le 8000 ] || defaults -XX:CICompilerCount=4
+  [ "$jvm_millicores" -le 3000 ] || defaults -XX:-UseDynamicNumberOfCompilerThreads
+  [ "$jvm_millicores" -le 8000 ] || defaults -XX:CICompilerCount=4
 }
 
 # Prints the flags for the collector and the generations of a heap of "heap_mib".
@@ -213,7 +217,7 @@ warm_up_flags() {
   ! user_sets -Xint || return 0
   ! user_value -XX:TieredStopAtLevel= || [ "$value" = 4 ] || return 0
   [ "$memory_mib" -ge 500 ] && [ "$heap_mib" -ge 120 ] && [ "$files" -ge 4096 ] || return 0
-  [ "$tasks" -ge $((member_tasks + 4 * millicores / 1000 + 40)) ] || return 0
+  [ "$tasks" -ge $((member_tasks + 4 * jvm_millicores / 1000 + 40)) ] || return 0
   defaults "-Dplinth.warmUp.millicores=$millicores"
 }
 
@@ -231,6 +235,7 @@ warm_up_flags() {
 #                     Otherwise it copies more, because most methods run its code for minutes.
 #   ProfileInterpreter
 #                     The interpreter is faster if it collects no profiles. The AOT cache or compiled code provides them.
+#                     Without the quick compiler, nothing would, and the optimizing one would never begin.
 #   NotifyFreqLog     How many calls or turns of a loop (as a power of two) pass until the JVM checks whether a method
 #                     needs better code. With the AOT cache, the first check always says yes. By default, the loops of
 #                     the start would keep both compilers busy. The optimizing one begins after 2,048 calls, at a low
@@ -240,16 +245,18 @@ warm_up_flags() {
 compiler_flags() {
   later=$((millicores <= 1000))
   echo -XX:+UnlockDiagnosticVMOptions
-  if { [ "$millicores" -lt 500 ] || [ "$memory_mib" -lt $little_memory_mib ]; } && ! user_sets -XX:TieredStopAtLevel; then
+  if { [ "$millicores" -lt 500 ] || [ "$memory_mib" -lt $little_memory_mib ]; } &&
+    ! user_sets -XX:TieredStopAtLevel -XX:-TieredCompilation -XX:CompilationMode; then
     defaults -XX:TieredStopAtLevel=1 -XX:-AOTReplayTraining -XX:Tier0InvokeNotifyFreqLog=7
   else
     defaults -XX:Tier0InvokeNotifyFreqLog=$((8 + later))
   fi
   defaults -XX:Tier0BackedgeNotifyFreqLog=16 \
     -XX:Tier2InvokeNotifyFreqLog=$((later ? 16 : 11)) -XX:Tier2BackedgeNotifyFreqLog=$((later ? 18 : 17)) \
-    -XX:Tier2ProfileDelayFactor=$((later ? 250 : 50)) -XX:-ProfileInterpreter \
+    -XX:Tier2ProfileDelayFactor=$((later ? 250 : 50)) \
     -XX:FreqInlineSize=$((later || memory_mib < 2000 ? 50 : 100)) \
     -XX:C1MaxInlineSize=$((later ? 10 : 35)) -XX:C1InlineStackLimit=$((later ? 5 : 20))
+  user_sets -XX:-TieredCompilation -XX:CompilationMode || defaults -XX:-ProfileInterpreter
 }
 
 # The server's JVM flags:

@@ -187,6 +187,27 @@ class JvmFlagsTest {
     }
 
     @Test
+    void moreProcessorsForTheJvmDoNotHideTheQuota() throws IOException {
+        write("sys/fs/cgroup/cpu.max", "15000 100000");
+        assertThat(flags("JAVA_TOOL_OPTIONS", "-XX:ActiveProcessorCount=4"))
+                .contains(
+                        "-Dplinth.cpu.millicores=150",
+                        "-XX:TieredStopAtLevel=1",
+                        "-Dplinth.warmUp.millicores=150",
+                        "-XX:-UseDynamicNumberOfCompilerThreads");
+    }
+
+    @Test
+    void withoutTheQuickCompilerTheInterpreterCollectsProfiles() throws IOException {
+        write("sys/fs/cgroup/cpu.max", "40000 100000");
+        String[] quickOnly = {"-XX:-ProfileInterpreter", "-XX:TieredStopAtLevel=1"};
+        assertThat(flags("PLINTH_JAVA_OPTS", "")).contains(quickOnly);
+        for (String option : List.of("-XX:-TieredCompilation", "-XX:CompilationMode=high-only")) {
+            assertThat(flags("PLINTH_JAVA_OPTS", option)).doesNotContain(quickOnly);
+        }
+    }
+
+    @Test
     void aLowLimitOnFilesLeavesOutTheWarmUp() throws IOException {
         assertThat(words("files=1024; server_flags", Map.of()))
                 .contains("-XX:+ExitOnOutOfMemoryError")
