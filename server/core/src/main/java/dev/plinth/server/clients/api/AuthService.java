@@ -20,9 +20,11 @@ import dev.plinth.server.state.auth.AuthNames;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.auth.Passwords;
+import dev.plinth.server.state.auth.RecentLogins;
 import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.RefusedException;
 import dev.plinth.server.state.result.ResponseBody;
+import dev.plinth.walio.io.Clock;
 import io.grpc.Status;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -42,15 +44,22 @@ final class AuthService {
     private final LocalMember member;
     private final AuthStore auth;
     private final Passwords passwords;
+    private final RecentLogins recentLogins;
     private final Proposer proposer;
     private final Callers callers;
     private final Executor passwordThreads;
     private final ClientPolicy policy;
 
-    AuthService(MemberState state, Passwords passwords, Proposer proposer, Callers callers) {
+    AuthService(
+            MemberState state,
+            Passwords passwords,
+            Clock clock,
+            Proposer proposer,
+            Callers callers) {
         this.member = state.member();
         this.auth = state.auth();
         this.passwords = passwords;
+        this.recentLogins = new RecentLogins(clock);
         this.proposer = proposer;
         this.callers = callers;
         this.passwordThreads = passwords.threads();
@@ -189,7 +198,8 @@ final class AuthService {
 
     private void checkPasswordAndProposeLogin(AuthenticateRequest request, UnaryCall call)
             throws RefusedException {
-        long authRevision = auth.checkPassword(request.getName(), request.getPassword());
+        long authRevision =
+                auth.checkPassword(request.getName(), request.getPassword(), recentLogins);
         policy.checkLogin();
         InternalAuthenticateRequest entry =
                 InternalAuthenticateRequest.newBuilder()

@@ -136,7 +136,13 @@ public final class Services {
         this.cluster = new ClusterService(context.state(), context.cluster().members(), callers);
         this.serving = new HealthService(stopsOnDefrag);
         this.maintenance = new MaintenanceService(context, proposer, callers, serving);
-        this.auth = new AuthService(context.state(), context.passwords(), proposer, callers);
+        this.auth =
+                new AuthService(
+                        context.state(),
+                        context.passwords(),
+                        context.measurements().clock(),
+                        proposer,
+                        callers);
         this.insightCalls = insightCalls;
         this.leaderMonitor = new LeaderMonitor(context.state().member(), log);
         this.shared =

@@ -216,11 +216,12 @@ public final class AuthStore {
     }
 
     /**
-     * Checks a password. This is slow, because it runs bcrypt.
+     * Checks a password. This is slow, because it runs bcrypt unless the login is a recent one.
      *
      * @return the auth revision at which the password was correct
      */
-    public long checkPassword(String name, String password) throws RefusedException {
+    public long checkPassword(String name, String password, RecentLogins recent)
+            throws RefusedException {
         AuthState current = state;
         if (!current.enabled) {
             throw RefusedException.of(EtcdError.AUTH_NOT_ENABLED);
@@ -232,7 +233,7 @@ public final class AuthStore {
         if (user.getOptions().getNoPassword()) {
             throw RefusedException.withUnknownStatus(NO_PASSWORD_USER);
         }
-        if (!passwords.matches(password, user.getPassword().toByteArray())) {
+        if (!recent.matches(password, user.getPassword().toByteArray(), passwords::matches)) {
             throw RefusedException.of(EtcdError.AUTHENTICATION_FAILED);
         }
         return current.revision;

@@ -34,6 +34,7 @@ final class AuthServiceTest {
                     new AuthService(
                             around.context.state(),
                             around.context.passwords(),
+                            around.context.measurements().clock(),
                             new Proposer(around.member, 1 << 20, memory),
                             around.callers);
             FakeCall user = new FakeCall(AuthGrpc.getUserAddMethod());
