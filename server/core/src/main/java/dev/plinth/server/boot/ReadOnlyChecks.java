@@ -3,6 +3,7 @@ package dev.plinth.server.boot;
 import dev.plinth.server.boot.formation.NewCluster;
 import dev.plinth.server.boot.process.ListenAddresses;
 import dev.plinth.server.config.FlagTable;
+import dev.plinth.server.config.FlagValues;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.config.TlsSettings;
@@ -39,6 +40,26 @@ final class ReadOnlyChecks {
         this.disk = disk;
         this.dir = CheckedStart.dataDir(config, disk);
         this.log = log;
+    }
+
+    /**
+     * Checks that the configuration file has no unknown key, which is probably mistyped. An
+     * ordinary start ignores such keys, as etcd does.
+     *
+     * @param onlyTls whether to check only the sections for TLS, where a missing setting can shut
+     *     clients out or let strangers in
+     */
+    static void checkKeys(FlagValues flags, boolean onlyTls) throws StartException {
+        List<String> problems =
+                flags.unknownKeys().stream()
+                        .filter(each -> !onlyTls || each.isInTlsSection())
+                        .map(each -> each.key() + " (line " + each.line() + ")")
+                        .toList();
+        if (!problems.isEmpty()) {
+            throw new StartException(
+                    "the configuration file has unknown keys, which the member would ignore; correct or remove "
+                            + String.join(", ", problems));
+        }
     }
 
     /**

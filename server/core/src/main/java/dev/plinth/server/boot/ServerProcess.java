@@ -153,7 +153,9 @@ final class ServerProcess {
             new StartChecks(checked, disk, clock, log).runAlone();
         } catch (StartException e) {
             log.error(
-                    "check: the member would not start or not serve", "error", redactedMessage(e));
+                    "check: the member would not start or not serve as intended",
+                    "error",
+                    redactedMessage(e));
             return EXIT_FAILED;
         }
         log.drain();
@@ -239,6 +241,7 @@ final class ServerProcess {
                         + " environment variables will be ignored if provided",
                 "path",
                 file);
+        FlagWarnings.logReplacedByFile(values, log);
         return config;
     }
 

@@ -57,6 +57,7 @@ final class StartChecks implements TakeOver.Checks {
 
     private Served check(@Nullable RunningProcess running, boolean isTakeOver)
             throws StartException {
+        ReadOnlyChecks.checkKeys(config.flags(), /* onlyTls= */ isTakeOver);
         ReadOnlyChecks checks = new ReadOnlyChecks(config, disk, log);
         checks.checkPorts(running == null ? Set.of() : running.ports());
         checks.checkRevocationLists();

@@ -118,6 +118,21 @@ public final class ConfigFile {
                     "discovery-config",
                     Map.of("token", "discovery-token"));
 
+    /** The keys that some version of etcd reads, and that set no flag here. */
+    private static final Set<String> OTHER_KEYS_OF_ETCD =
+            Set.of(
+                    "debug",
+                    "log-output",
+                    "log-package-levels",
+                    "experimental-backend-bbolt-freelist-type",
+                    "experimental-snapshot-catch-up-entries",
+                    "client-transport-security.allowed-cn",
+                    "client-transport-security.skip-client-san-verification",
+                    "client-transport-security.ca-file",
+                    "peer-transport-security.ca-file",
+                    DISCOVERY_CLIENT + ".secure",
+                    DISCOVERY_CLIENT + ".auth");
+
     private static final int QUOTED_CHARS_MAX = 1024;
     private static final String SYNTAX_ERROR_PREFIX = "error converting YAML to JSON: yaml: ";
     private static final String VALUE_ERROR_PREFIX = "error unmarshaling JSON: ";
@@ -351,12 +366,15 @@ public final class ConfigFile {
                 flag != null
                         && flag.group() != GoFlag.Group.HIDDEN
                         && !COMMAND_LINE_ONLY.contains(name);
-        values.addKeyWarning(
-                cut(key),
-                line(value),
+        String problem =
                 isValidKey
                         ? "is ignored; did you mean " + etcdKeyOf(name) + "?"
-                        : "is unknown and ignored");
+                        : "is unknown and ignored";
+        if (values.table().find(key) == null && !OTHER_KEYS_OF_ETCD.contains(key)) {
+            values.addUnknownKey(cut(key), line(value), problem);
+        } else {
+            values.addKeyWarning(cut(key), line(value), problem);
+        }
     }
 
     /** The key of a flag in etcd's file, with its section if it has one. */

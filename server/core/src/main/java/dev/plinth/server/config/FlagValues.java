@@ -22,10 +22,17 @@ public final class FlagValues {
      *
      * @param problem the rest of a sentence that begins with the key
      */
-    public record KeyWarning(String key, int line, String problem) {}
+    public record KeyWarning(String key, int line, String problem) {
+        /** Whether the key is in the section for clients' or for peers' TLS. */
+        public boolean isInTlsSection() {
+            return key.startsWith("client-transport-security.")
+                    || key.startsWith("peer-transport-security.");
+        }
+    }
 
     private final FlagTable table;
     private final List<KeyWarning> keyWarnings = new ArrayList<>();
+    private final List<KeyWarning> unknownKeys = new ArrayList<>();
     private final boolean isFromFile;
     private final Map<String, String> given = new LinkedHashMap<>();
     private final Map<String, String> gatesFromOldFlags = new LinkedHashMap<>();
@@ -108,6 +115,17 @@ public final class FlagValues {
     /** Records a warning about a key of the config file. */
     void addKeyWarning(String key, int line, String problem) {
         keyWarnings.add(new KeyWarning(key, line, problem));
+    }
+
+    void addUnknownKey(String key, int line, String problem) {
+        KeyWarning warning = new KeyWarning(key, line, problem);
+        keyWarnings.add(warning);
+        unknownKeys.add(warning);
+    }
+
+    /** The warnings about keys that neither Plinth nor any version of etcd reads at their place. */
+    public List<KeyWarning> unknownKeys() {
+        return List.copyOf(unknownKeys);
     }
 
     /** The keys of the config file that deserve a warning. */

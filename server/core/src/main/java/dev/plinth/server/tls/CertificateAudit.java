@@ -102,6 +102,16 @@ public final class CertificateAudit {
                                     own + " is valid until " + expiry(own.certificate())));
                 }
             }
+            if (own != null
+                    && purpose == Purpose.SERVER
+                    && settings.demandsCertificate()
+                    && settings.caFile() == null) {
+                findings.add(
+                        new Finding(
+                                Level.WARNING,
+                                use,
+                                "client-cert-auth is on without a trusted-ca-file, so this port accepts the certificates of the system's CAs, and no others"));
+            }
             Authorities trusted = context.authorities();
             if (trusted.file() != null && purpose == Purpose.SERVER) {
                 warnOfExpiry(use, trusted.file(), trusted.certificates());

@@ -64,6 +64,20 @@ class CertsCommandTest {
     }
 
     @Test
+    void clientCertAuthWithoutACaFileIsAWarning() {
+        Identity own = authority.issue("own", "a", "etcd_1");
+        List<String> flags =
+                new ArrayList<>(
+                        List.of("--cert-file=" + own.certificate(), "--key-file=" + own.key()));
+        assertThat(certs(0, flags)).doesNotContain("client-cert-auth");
+        flags.add("--client-cert-auth");
+        assertThat(certs(0, flags))
+                .contains("warning  client port: client-cert-auth is on without");
+        flags.add("--trusted-ca-file=" + authority.certificate());
+        assertThat(certs(0, flags)).doesNotContain("client-cert-auth");
+    }
+
+    @Test
     void eachFaultIsNamedWithItsFile() {
         Identity good = authority.issue("good", "a", "etcd_1");
         Identity other = authority.issue("other", "a", "etcd_2");

@@ -7,6 +7,7 @@ import dev.plinth.server.config.ServerConfig;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.state.apply.V2DataGuard;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * Logs warnings about the flags that the operator has set, whether they come from the command line,
@@ -28,7 +29,22 @@ public final class FlagWarnings {
                     "v2-deprecation",
                     V2_DEPRECATED);
 
+    /** The flags that work beside a configuration file. */
+    private static final Set<String> USED_BESIDE_FILE = Set.of("config-file", "take-over", "check");
+
     private FlagWarnings() {}
+
+    /** Names the flags of the command line that a configuration file replaces. */
+    public static void logReplacedByFile(FlagValues commandLine, Log log) {
+        for (String name : commandLine.givenNames()) {
+            if (!USED_BESIDE_FILE.contains(name)) {
+                log.warn(
+                        "ignoring --" + name + ", because there is a configuration file",
+                        "remedy",
+                        "put the setting into that file");
+            }
+        }
+    }
 
     public static void logAll(ServerConfig config, Log log) {
         FlagValues flags = config.flags();

@@ -122,4 +122,13 @@ class FlagWarningsTest {
         assertThat(told(ConfigFile.read("quota-backend-bytes: " + (tested + 1), table)))
                 .contains("quota exceeds the maximum value", "the quota applies");
     }
+
+    @Test
+    void namesTheFlagsThatAFileReplaces() throws Exception {
+        List<String> line = List.of("--config-file=f", "--take-over", "--check", "--warm-up=false");
+        CapturedLog log = new CapturedLog();
+        FlagWarnings.logReplacedByFile(
+                new FlagParser(FlagTable.standard()).parse(line).values(), log.log());
+        assertThat(log.text()).containsOnlyOnce("ignoring --").contains("ignoring --warm-up,");
+    }
 }
