@@ -38,6 +38,7 @@ import dev.plinth.server.replication.peer.http.PeerIdentity;
 import dev.plinth.server.replication.peer.http.PeerListener;
 import dev.plinth.server.replication.peer.http.PeerRequests;
 import dev.plinth.server.replication.peer.http.PeerTimeouts;
+import dev.plinth.server.replication.peer.http.PeerUrl;
 import dev.plinth.server.replication.peer.http.RequestBody;
 import dev.plinth.server.sockets.ListeningSocket;
 import dev.plinth.server.state.cluster.ClusterMember;
@@ -233,6 +234,31 @@ final class PeerPort {
                 metrics,
                 clock,
                 log);
+    }
+
+    /** Warns if there are other members, and they call a port on which this one does not listen. */
+    void warnIfOthersCallAnotherPort(Membership membership) {
+        ClusterView view = membership.view();
+        if (view.members().size() > 1) {
+            warnIfNoPortMatches(
+                    ownUrls(view, membership.localId()), config.listeners().peer(), log);
+        }
+    }
+
+    /** This is no reason to refuse a start, because a proxy may forward the port. */
+    static void warnIfNoPortMatches(List<String> peerUrls, List<ListenUrl> listenUrls, Log log) {
+        List<Integer> called = peerUrls.stream().map(url -> PeerUrl.of(url).port()).toList();
+        if (listenUrls.stream().noneMatch(url -> url.isUnix() || called.contains(url.port()))) {
+            log.warn(
+                    "--listen-peer-urls lacks the port at which the other members reach this one",
+                    "peer-urls",
+                    peerUrls,
+                    "listen-peer-urls",
+                    ListenUrl.texts(listenUrls),
+                    "remedy",
+                    "none if a proxy or a port mapping forwards that port. Otherwise correct"
+                            + " --listen-peer-urls, or move the member with \"member update\"");
+        }
     }
 
     /**

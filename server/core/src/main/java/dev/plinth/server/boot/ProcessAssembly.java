@@ -145,6 +145,7 @@ final class ProcessAssembly {
         Consensus consensus = core.consensus();
         extensions.opened(assembly.openedMember());
         lifecycle.setBeforeHalt(extensions::halting);
+        peerPort.warnIfOthersCallAnotherPort(engine.membership());
         NettyPeerTransport transport =
                 peerPort.transport(
                         engine.membership(),

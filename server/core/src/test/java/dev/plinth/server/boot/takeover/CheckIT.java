@@ -101,6 +101,47 @@ class CheckIT {
     }
 
     @Test
+    void restartWithoutThePortAtWhichTheOthersReachTheMemberWarns() {
+        try (ClusterNode node = ClusterNode.plinth("m", dir);
+                ClusterNode other = ClusterNode.plinth("other", dir)) {
+            List<ClusterNode> both = List.of(node, other);
+            both.forEach(each -> each.start(ClusterNode.cluster(both), "new", List.of()));
+            both.forEach(each -> each.process().awaitReady());
+            node.process().stop();
+            String listen = "--listen-peer-urls=http://127.0.0.1:" + LoopbackPorts.free();
+
+            node.start(ClusterNode.cluster(both), "new", List.of(listen));
+            node.process().awaitLine("--listen-peer-urls lacks the port");
+        }
+    }
+
+    @Test
+    void mistypedTlsKeyFailsTheCheckAndATakeOver() throws IOException {
+        try (ClusterNode node = ClusterNode.plinth("m", dir)) {
+            node.start(ClusterNode.cluster(List.of(node)), "new", List.of()).process().awaitReady();
+            String settings =
+                    """
+                    data-dir: %s
+                    listen-client-urls: http://%s
+                    listen-peer-urls: %s
+                    client-transport-security:
+                      trusted-ca-fiel: ca.crt
+                    """
+                            .formatted(dir.resolve("m"), node.endpoint(), node.peerUrl());
+            String file = "--config-file=" + Files.writeString(dir.resolve("m.yaml"), settings);
+
+            for (String action : List.of("--check", "--take-over")) {
+                CommandRun run =
+                        CommandRun.of(
+                                Launcher.program().toString(), "server", file, action, "--name=m");
+                assertFails(run, "trusted-ca-fiel (line 5)");
+                assertThat(run.stderr()).contains("ignoring --name,");
+            }
+            assertThat(node.revision()).isOne();
+        }
+    }
+
+    @Test
     void encryptedBackupNeedsAKey() throws IOException {
         String url = "--backup-url=file://" + dir.resolve("backup");
         String key = "--backup-key-file=" + Files.writeString(dir.resolve("key"), "ab".repeat(32));
