@@ -17,6 +17,14 @@ final class ClusterRules {
     private static final int ROUND_TRIP_SAMPLES_MIN = 3;
 
     /**
+     * The number of slow round trips that is needed for a warning. Among few, the p99 is the
+     * slowest one, and a probe is often slow while a process starts.
+     */
+    private static final int SLOW_ROUND_TRIPS_MIN = 3;
+
+    private static final String ROUND_TRIPS = "etcd_network_peer_round_trip_time_seconds";
+
+    /**
      * Changes of the leader are reported only if there were at least this many, and more than one
      * per hour.
      */
@@ -79,18 +87,15 @@ final class ClusterRules {
 
     private void checkPeer(String id) {
         String name = facts.peerName(id);
-        boolean isConnected =
-                metrics.all("etcd_network_active_peers").stream()
-                        .anyMatch(peer -> peer.label("Remote").equals(id) && peer.value() > 0);
-        if (!isConnected) {
+        if (!isConnected(id)) {
             evaluation.addFinding(
                     Severity.WARNING,
                     "peers",
-                    "there is no connection to " + name,
+                    RuleEvaluation.NO_CONNECTION + name,
                     "Start it, or check its peer URL, the firewall and the peer certificates. Remove it if it is gone for good.");
             return;
         }
-        if (roundTripP99Seconds(id) > facts.electionSeconds() / 10) {
+        if (hasLongRoundTrips(id)) {
             evaluation.addFinding(
                     Severity.WARNING,
                     "peers",
@@ -115,12 +120,21 @@ final class ClusterRules {
         }
     }
 
+    private boolean isConnected(String id) {
+        return metrics.all("etcd_network_active_peers").stream()
+                .anyMatch(peer -> peer.label("Remote").equals(id) && peer.value() > 0);
+    }
+
+    private boolean hasLongRoundTrips(String id) {
+        double limit = facts.electionSeconds() / 10;
+        return roundTripP99Seconds(id) > limit
+                && metrics.countAbove(ROUND_TRIPS, limit, bucket -> bucket.label("To").equals(id))
+                        >= SLOW_ROUND_TRIPS_MIN;
+    }
+
     private double roundTripP99Seconds(String id) {
         return metrics.quantile(
-                "etcd_network_peer_round_trip_time_seconds",
-                0.99,
-                ROUND_TRIP_SAMPLES_MIN,
-                bucket -> bucket.label("To").equals(id));
+                ROUND_TRIPS, 0.99, ROUND_TRIP_SAMPLES_MIN, bucket -> bucket.label("To").equals(id));
     }
 
     private double clockAheadSeconds(String id) {
@@ -178,10 +192,14 @@ final class ClusterRules {
                     noteTwoRoundTrips(
                             "the members or the leader are changing",
                             "This ends by itself, once the change is applied.");
-            case "too_few_voters" ->
+            case "too_few_voters" -> {
+                // A member that is down explains this, and has its own finding.
+                if (facts.peers().keySet().stream().allMatch(this::isConnected)) {
                     noteTwoRoundTrips(
                             "too few voters take the shortcut",
                             "Every voter must be up and store entries within two --heartbeat-interval, so raise that for distant members. More than half of the voters must run with --one-round-trip.");
+                }
+            }
             default -> {}
         }
     }

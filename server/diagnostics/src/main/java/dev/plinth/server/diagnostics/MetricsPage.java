@@ -68,6 +68,20 @@ public final class MetricsPage {
         return all(name).stream().mapToDouble(Reading::value).sum();
     }
 
+    /** Counts the observations of a histogram that are in the buckets that end above a limit. */
+    double countAbove(String name, double limit, Predicate<Reading> series) {
+        List<Reading> buckets = all(name + "_bucket").stream().filter(series).toList();
+        if (buckets.isEmpty()) {
+            return 0;
+        }
+        return buckets.getLast().value()
+                - buckets.subList(0, buckets.size() - 1).stream()
+                        .filter(bucket -> Double.parseDouble(bucket.label("le")) <= limit)
+                        .mapToDouble(Reading::value)
+                        .max()
+                        .orElse(0);
+    }
+
     /**
      * Estimates a quantile of a histogram, as Prometheus does.
      *

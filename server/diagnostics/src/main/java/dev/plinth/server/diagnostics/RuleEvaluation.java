@@ -54,6 +54,9 @@ public final class RuleEvaluation {
     /** The finding of a follower that has {@code --backup-url}. */
     public static final String BACKUP_BY_LEADER = "the leader makes it";
 
+    /** The finding about a peer that is not connected, up to the peer's name. */
+    public static final String NO_CONNECTION = "there is no connection to ";
+
     /** The first words of the finding of a member whose disk stalls, and of no other finding. */
     static final String DISK_STALL = "writing the log";
 

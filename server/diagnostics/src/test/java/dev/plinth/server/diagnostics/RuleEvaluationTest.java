@@ -175,6 +175,7 @@ class RuleEvaluationTest {
                     etcd_network_peer_round_trip_time_seconds_bucket{To="b",le="0.001"} 0 | WARNING | the round trip to m2\\x1b is long: p99 396.0 ms
                     plinth_raft_one_round_trip{state="not_offered"} 1 | NOTE | calls at a follower take two, because the leader does not
                     plinth_raft_one_round_trip{state="off"} 1 | NOTE | calls at a follower take two, because --one-round-trip is off
+                    plinth_raft_one_round_trip{state="too_few_voters"} 1 | NOTE | calls at a follower take two, because too few voters
                     plinth_peer_clock_offset_seconds{To="b"} -30 | WARNING | the clock of m2\\x1b is 30.0 s behind
                     plinth_certificate_expiry_days{file="ca",subject="CN=ca",serial="2"} 10 | WARNING | CN=ca in ca expires in 10 days
                     plinth_certificate_expiry_days{file="ca",subject="CN=ca",serial="2"} -1 | ERROR | CN=ca in ca has expired
@@ -227,5 +228,24 @@ class RuleEvaluationTest {
         assertThat(examine(Set.of("NOSPACE")).getFirst())
                 .extracting(Diagnosis::level, Diagnosis::text)
                 .containsExactly(Severity.ERROR, "NOSPACE is raised, so writes are refused");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"49, OK", "48, OK", "47, WARNING"})
+    void roundTripsAreLongOnlyIfThreeProbesWereSlow(int fastOfFifty, Severity level) {
+        String fast = "etcd_network_peer_round_trip_time_seconds_bucket{To=\"b\",le=\"0.001\"} ";
+        assertThat(examine(Set.of(), fast + fastOfFifty).getFirst().level()).isEqualTo(level);
+    }
+
+    @Test
+    void memberThatIsDownCausesNoAdviceAboutTheShortcut() {
+        assertThat(
+                        examine(
+                                Set.of(),
+                                "etcd_network_active_peers{Local=\"a\",Remote=\"b\"} 0",
+                                "plinth_raft_one_round_trip{state=\"too_few_voters\"} 1"))
+                .filteredOn(finding -> finding.level() != Severity.OK)
+                .extracting(Diagnosis::topic)
+                .containsExactly("peers");
     }
 }

@@ -53,10 +53,18 @@ record ClusterFindings(Severity level, List<MergedFinding> findings) {
         for (Diagnosis finding : clusterWideFindings(members, examined, outsideFindings)) {
             membersByFinding.put(finding, new ArrayList<>());
         }
+        Set<String> aboutRunningPeers =
+                examined.keySet().stream()
+                        .map(id -> RuleEvaluation.NO_CONNECTION + memberName(id, members))
+                        .collect(Collectors.toSet());
         examined.forEach((id, memberFindings) -> {
             for (Diagnosis finding : memberFindings.findings()) {
+                Diagnosis advised =
+                        aboutRunningPeers.contains(finding.text())
+                                ? forRunningPeer(finding)
+                                : finding;
                 membersByFinding
-                        .computeIfAbsent(finding, _ -> new ArrayList<>())
+                        .computeIfAbsent(advised, _ -> new ArrayList<>())
                         .add(memberName(id, members));
             }
         });
@@ -96,6 +104,15 @@ record ClusterFindings(Severity level, List<MergedFinding> findings) {
                         .findFirst()
                         .orElseThrow();
         return new ClusterFindings(worst.level(), shown);
+    }
+
+    /** A member cannot know that a peer without a connection runs, and advises starting it. */
+    private static Diagnosis forRunningPeer(Diagnosis finding) {
+        return Diagnosis.of(
+                finding.level(),
+                finding.topic(),
+                finding.text(),
+                "Both members run. Check that the --listen-peer-urls of each fit its peer URL, and check the firewall and the peer certificates.");
     }
 
     /** Returns a member's name, escaped for printing, or its ID if it has no name. */

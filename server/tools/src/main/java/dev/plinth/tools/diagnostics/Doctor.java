@@ -25,6 +25,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -40,6 +41,9 @@ public final class Doctor {
 
     /** How long members that differ get to catch up, before they are compared again. */
     private static final long PAUSE_NANOS = 700_000_000;
+
+    /** Each message about a failed handshake has one of these parts. */
+    private static final Pattern TLS_FAILURE = Pattern.compile("TLS with |tls: |x509: ");
 
     private final ParsedFlags flags;
     private final Console console;
@@ -237,17 +241,25 @@ public final class Doctor {
     }
 
     private Diagnosis cannotExamineWarning(String memberPrefix, EndpointFindings result) {
-        String keyspace = MemberRequests.keyspace(flags);
         return Diagnosis.of(
                 Severity.WARNING,
                 "members",
                 "cannot examine "
                         + memberPrefix
                         + SafeText.of(result.endpoint() + ": " + result.failure()),
-                result.isRefused()
-                        ? "Log in as root, and name a URL of the member itself in --endpoints."
-                        : !keyspace.isEmpty()
-                                ? "See plinth ctl keyspace status " + keyspace + "."
-                                : "Start it. If it runs, name a URL that this machine can reach in --endpoints.");
+                remedy(result, MemberRequests.keyspace(flags)));
+    }
+
+    /** Returns the remedy for an endpoint that could not be examined. */
+    static String remedy(EndpointFindings result, String keyspace) {
+        if (result.isRefused()) {
+            return "Log in as root, and name a URL of the member itself in --endpoints.";
+        }
+        if (TLS_FAILURE.matcher(result.failure()).find()) {
+            return "It runs, but the TLS handshake fails. Read its log, run plinth util certs with its settings, and check your --cacert, --cert and --key.";
+        }
+        return keyspace.isEmpty()
+                ? "Start it. If it runs, name a URL that this machine can reach in --endpoints."
+                : "See plinth ctl keyspace status " + keyspace + ".";
     }
 }

@@ -48,6 +48,9 @@ record EndpointFindings(
         String failure,
         boolean isRefused,
         List<Member> members) {
+    /** The start of {@link MemberFindings#version} if the member runs etcd. */
+    static final String ETCD_VERSION_PREFIX = "etcd ";
+
     /**
      * The election timeout that is assumed for an etcd member. It is the default, because etcd's
      * API does not tell the real one.
@@ -196,7 +199,7 @@ record EndpointFindings(
         return RuleEvaluation.evaluate(
                 new MemberFacts(
                         MemberIds.text(memberId),
-                        "etcd " + status.getVersion(),
+                        ETCD_VERSION_PREFIX + status.getVersion(),
                         new MetricsPage(metrics),
                         members.stream()
                                 .filter(member -> member.getID() != memberId)

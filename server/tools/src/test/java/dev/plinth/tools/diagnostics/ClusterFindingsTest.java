@@ -41,4 +41,46 @@ class ClusterFindingsTest {
         assertThat(fiveVotersWithStalledDisks(2))
                 .contains("the disks of 2 of 5 voters stall; the cluster has no spare member");
     }
+
+    /** Examines m1 or m2. Neither has a connection to the other. */
+    private static MemberFindings examine(int id, String version, String metrics) {
+        int other = 3 - id;
+        return RuleEvaluation.evaluate(
+                new MemberFacts(
+                        "" + id,
+                        version,
+                        new MetricsPage(metrics),
+                        Map.of("" + other, "m" + other),
+                        Set.of(),
+                        1,
+                        0));
+    }
+
+    private static String twoVoters(Map<String, MemberFindings> examined) {
+        List<Member> members =
+                List.of(
+                        Member.newBuilder().setID(1).setName("m1").build(),
+                        Member.newBuilder().setID(2).setName("m2").build());
+        return ClusterFindings.of(members, examined, List.of()).text();
+    }
+
+    @Test
+    void peerThatWasExaminedNeedsNoStart() {
+        MemberFindings first = examine(1, "v", "");
+        assertThat(twoVoters(Map.of("1", first))).contains("no connection to m2", "Start it");
+        assertThat(twoVoters(Map.of("1", first, "2", examine(2, "v", ""))))
+                .contains("no connection to m2", "Both members run")
+                .doesNotContain("Start it");
+    }
+
+    @Test
+    void onlyAVoterThatRunsPlinthIsToldToGetTheBackupFlags() {
+        MemberFindings leader =
+                examine(1, "v", "etcd_server_is_leader 1\nplinth_backup_in_charge 1");
+        assertThat(twoVoters(Map.of("1", leader, "2", examine(2, "v", ""))))
+                .contains("one of these leads: m2\n         -> Give all voters");
+        assertThat(twoVoters(Map.of("1", leader, "2", examine(2, "etcd 3.5.30", ""))))
+                .contains("one of these leads: m2\n         -> etcd makes no continuous backup")
+                .doesNotContain("Give all voters");
+    }
 }
