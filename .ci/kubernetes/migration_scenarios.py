@@ -56,11 +56,11 @@ class Operator:
         machine.type(f"mkdir bin; ln -s {PEERS}/etcdctl bin/")
 
     def type(self, commands, repeat_on=(), **variables):
-        variables["EP"] = ",".join(f"{self.scheme}://{member.address}:2379" for member in self.members)
-        return self.machine.type("".join(f"{name}={value}\n" for name, value in variables.items()) + commands, repeat_on)
+        variables["ETCDCTL_ENDPOINTS"] = ",".join(f"{self.scheme}://{member.address}:2379" for member in self.members)
+        return self.machine.type("".join(f"export {name}={value}\n" for name, value in variables.items()) + commands, repeat_on)
 
     def ask(self, command):
-        return json.loads(self.type(f"etcdctl --endpoints=$EP -w json {command}"))
+        return json.loads(self.type(f"etcdctl -w json {command}"))
 
     def statuses(self):
         return {member: each["Status"] for member, each in zip(self.members, self.ask("endpoint status"))}
@@ -77,7 +77,7 @@ class Operator:
         keys = {base64.b64decode(pair["key"]).decode() for pair in self.ask(f"get --prefix --keys-only {prefix}")["kvs"]}
         assert {prefix + name for name in writers.acknowledged} <= keys
         revision = self.ask("get none")["header"]["revision"]
-        hashes = json.loads(self.type(f"etcdctl --endpoints=$EP -w json endpoint hashkv --rev {revision}",
+        hashes = json.loads(self.type(f"etcdctl -w json endpoint hashkv --rev {revision}",
                                       repeat_on=["future revision"]))
         assert len({each["HashKV"]["hash"] for each in hashes}) == 1, hashes
 
@@ -183,6 +183,8 @@ def new_machines(network):
     ]) for member in members}
     for process in processes.values():
         process.await_serving()
+    operator.type(MIGRATION.block("Before you start", 0))
+    assert (operator.machine.home / "before.db").stat().st_size > 0
     operator.type(MIGRATION.block("Data of the v2 API", 0))
     assert json.loads((operator.machine.home / "v2-keys.json").read_text())["node"]["dir"]
     findings = operator.type(MIGRATION.block("Members with different voters", 0))
