@@ -36,7 +36,7 @@ public record GoLoad(Path program, int valueBytes, boolean isNice) {
     enum Case {
         UPDATES("updates, 64 clients, 3 watchers", "-work update -clients 64 -watchers 3"),
         WRITES("updates, 64 clients", "-work update -clients 64"),
-        EVENTS("100 updates/s, 50 watchers", "-work update -clients 4 -rate 100 -watchers 50"),
+        EVENTS("updates, 4 clients, 100 watchers", "-work update -clients 4 -watchers 100"),
         ONE_CLIENT("updates, 1 client", "-work update -clients 1"),
         LIGHT("300 updates/s, 3 watchers", "-work update -clients 16 -rate 300 -watchers 3"),
         QUIET("30 updates/s, 3 watchers", "-work update -clients 4 -rate 30 -watchers 3"),
