@@ -14,13 +14,20 @@ guard_speed() {
   } 3>target/speed-all.tsv && judge_speed .ci/speed.tsv target/speed-all.tsv target/speed.tsv
 }
 
-# LAST_RELEASE FLAG...: writes the median ratios of three alternating runs to descriptor 3.
+# LAST_RELEASE FLAG...: writes the median ratios of three runs to descriptor 3.
+#
+# In each run, both builds are up and take turns every second, because a virtual machine's speed drifts by a tenth within
+# a minute. Each run has new processes, because Java does not compile the same code equally well each time.
 #
 # By default, release 0.5.0 would warm itself up during the rounds, and that CPU time would count for their calls.
 measure_speed() {
-  rm -f target/speed-part.tsv
-  ./plinth bench go-client --peer "release=$1 server --warm-up=false" --peer 'this=./plinth server' --runs 3 \
-    --go-load "$PLINTH_PEERS/bin/go-load" --record target/speed-part.tsv "${@:2}" && cat target/speed-part.tsv >&3
+  local run
+  for run in 1 2 3; do
+    rm -f target/speed-run$run.tsv
+    ./plinth bench go-client --peer "release=$1 server --warm-up=false" --peer 'this=./plinth server' --seconds 1 \
+      --rounds 9 --go-load "$PLINTH_PEERS/bin/go-load" --record target/speed-run$run.tsv "${@:2}" || return
+  done
+  LC_ALL=C sort -t $'\t' -k 1,2 -k 3,3g target/speed-run[123].tsv | awk -F '\t' '++seen[$1 FS $2] == 2' >&3
 }
 
 # EXPECTED MEASURED OUTPUT: fails if a ratio is out of bounds, or if only one of the files has a load. Writes the measured

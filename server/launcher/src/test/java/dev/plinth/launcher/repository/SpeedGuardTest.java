@@ -19,7 +19,10 @@ class SpeedGuardTest {
     private static final String CPU = "pages\tCPU per call\t";
     private static final String RATE = "updates\tcalls per second\t";
 
-    /** Records the file that is named after the number of members, and fails if there is none. */
+    /**
+     * Records the file that is named after the number of members, and fails if there is none. If
+     * there is also such a file that ends with ".once", the next run records that instead.
+     */
     private static final String BENCHMARK =
             """
             #!/bin/sh
@@ -27,7 +30,7 @@ class SpeedGuardTest {
               case $1 in --record) record=$2 ;; --members) members=$2 ;; esac
               shift
             done
-            cp "$members" "$record"
+            if [ -e "$members.once" ]; then mv "$members.once" "$record"; else cp "$members" "$record"; fi
             """;
 
     @TempDir Path dir;
@@ -78,6 +81,16 @@ class SpeedGuardTest {
         var _ = guard().succeeded();
         write("1", CPU + before * 4 / 3);
         assertFailsWith("worse: pages: CPU per call");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0.1", "10"})
+    void oneRunOfThreeDoesNotDecide(String outlier) throws IOException {
+        write("1.once", CPU + outlier);
+        var _ = guard().succeeded();
+        write("1.once", CPU + "0.6");
+        write("1", CPU + outlier);
+        assertThat(guard().exitCode()).isOne();
     }
 
     @Test
