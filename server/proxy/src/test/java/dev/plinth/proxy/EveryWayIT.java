@@ -25,7 +25,6 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DynamicTest;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
@@ -38,7 +37,6 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>{@code -Dplinth.ways.cases=all} runs all cases, {@code -Dplinth.ways.seed=N} other ones, and
  * {@code -Dplinth.ways.only=PATTERN} those with such a name.
  */
-@Tag("gate")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class EveryWayIT {
     private static final String CASES =

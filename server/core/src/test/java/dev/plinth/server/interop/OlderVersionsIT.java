@@ -35,7 +35,6 @@ import java.util.SplittableRandom;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -46,7 +45,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  * that later versions drop what etcd has dropped. For other calls, set {@code
  * -Dplinth.older.seed=N}.
  */
-@Tag("gate")
 @Timeout(600)
 class OlderVersionsIT {
     private static final long SEED = Long.getLong("plinth.older.seed", 1);

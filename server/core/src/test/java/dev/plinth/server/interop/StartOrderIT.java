@@ -39,7 +39,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -49,7 +48,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Leads the real etcd and Plinth through the phases of a start, stops them in one, and expects the
  * same of each port and probe. For another slice, set {@code -Dplinth.order.seed=N}.
  */
-@Tag("gate")
 @Timeout(300)
 class StartOrderIT {
     private static final Duration LIMIT = Duration.ofSeconds(60);

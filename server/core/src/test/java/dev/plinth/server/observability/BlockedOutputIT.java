@@ -28,7 +28,6 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AutoClose;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -39,7 +38,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  * All calls must be answered, and a stop must end. For another slice, set {@code
  * -Dplinth.blocked.seed=N}.
  */
-@Tag("gate")
 @Timeout(300)
 class BlockedOutputIT {
     private static final long SEED = Long.getLong("plinth.blocked.seed", 1);

@@ -7,12 +7,10 @@ import dev.plinth.walio.peers.Peers;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Guards the work of a put. A failure lists the sites; lower a limit when a change allows it. */
-@Tag("gate")
 class CountsIT {
     private static final String LIMITS = "--max-copies=12 --max-objects=62 --max-switches=25";
 

@@ -2,10 +2,8 @@ package dev.plinth.launcher.inplace;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 
 /** Gives every kind of name and file to the flags that take a path. */
-@Tag("gate")
 class PathsBesideEtcdIT extends BesideEtcd {
     private static final String LATIN_1 = "$'donn\\xe9es'";
     private static final String NOT_UTF_8 = "not (valid )?UTF-8.*rename";

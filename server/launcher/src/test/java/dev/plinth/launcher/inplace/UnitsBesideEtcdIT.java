@@ -2,13 +2,11 @@ package dev.plinth.launcher.inplace;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 
 /**
  * Goes through the settings of systemd.exec(5), the resource limits and the signals. It does to the
  * process what systemd would do. Settings that cannot affect each other share a scenario.
  */
-@Tag("gate")
 class UnitsBesideEtcdIT extends BesideEtcd {
     private static final String UNNEEDED =
             "@aio @chown @clock @cpu-emulation @debug @keyring @memlock @module @mount @obsolete"

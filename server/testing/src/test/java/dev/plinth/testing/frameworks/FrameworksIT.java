@@ -17,7 +17,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
@@ -30,7 +29,6 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>The slice is one project with a shaded jar, chosen by the commit's hash. {@code
  * -Dplinth.projects=REGEX} chooses projects by name instead, such as {@code jetcd-plain-last}.
  */
-@Tag("gate")
 class FrameworksIT {
     private static final String CHOSEN = System.getProperty("plinth.projects", Sizes.of("", ".*"));
     private static final Duration LIMIT = Duration.ofMinutes(30);

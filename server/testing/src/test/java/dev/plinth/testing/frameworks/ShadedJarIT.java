@@ -15,12 +15,10 @@ import java.util.regex.Pattern;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
 import java.util.zip.ZipOutputStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The shaded jars neither use nor replace anything of a project. This needs no downloads. */
-@Tag("gate")
 class ShadedJarIT {
     private static final Pattern PREFIX = Pattern.compile("dev[./_]plinth[./_]shaded[./_]");
     private static final Pattern OWN =

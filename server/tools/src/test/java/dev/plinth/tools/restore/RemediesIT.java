@@ -13,7 +13,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -39,7 +38,6 @@ class RemediesIT {
     }
 
     @Test
-    @Tag("gate")
     void filesOfACrashedReplicaGiveAllWritesOfTheirLog() throws Exception {
         try (Site site = new Site(folder, 1)) {
             site.startAll();

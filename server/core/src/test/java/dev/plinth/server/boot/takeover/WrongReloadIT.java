@@ -33,7 +33,6 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -45,7 +44,7 @@ import org.junit.jupiter.api.io.TempDir;
 class WrongReloadIT {
     private static final Duration LIMIT = Duration.ofMinutes(1);
 
-    /** The gate shares its cores with other tests and the linters, which slows each start. */
+    /** A slice may share its cores with many other tests, which slows each start. */
     private static final long LEASE_SECONDS = Sizes.of(15, 5);
 
     private static final int SLICE = 3;
@@ -71,7 +70,6 @@ class WrongReloadIT {
     }
 
     @Test
-    @Tag("gate")
     void reloadWorksOrChangesNothing() throws IOException {
         ClusterNode node = startCluster("--warm-up=false");
         Map<String, Mistake> mistakes = mistakes(node);

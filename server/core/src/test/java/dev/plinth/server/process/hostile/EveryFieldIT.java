@@ -28,7 +28,6 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -41,7 +40,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  *
  * <p>{@code -Dplinth.cases=REGEX} chooses the cases by the names that the test prints.
  */
-@Tag("gate")
 @Timeout(value = 60, unit = TimeUnit.MINUTES)
 class EveryFieldIT {
     /** One case for each guard. */
