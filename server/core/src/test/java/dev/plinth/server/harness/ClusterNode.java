@@ -189,12 +189,8 @@ public final class ClusterNode implements AutoCloseable {
                 .toArray(String[]::new);
     }
 
-    /** Starts the real etcd on the files that Plinth wrote, without a flag that it lacks. */
+    /** Starts the real etcd on the files that Plinth wrote. */
     public ClusterNode startAgainAsEtcd() {
-        startedWith =
-                Arrays.stream(startedWith)
-                        .filter(flag -> !flag.startsWith("--compat-version"))
-                        .toArray(String[]::new);
         isEtcd = true;
         return startAgain();
     }
