@@ -50,12 +50,13 @@ public final class ConfigFile {
             Set.of(
                     "raft-read-timeout",
                     "raft-write-timeout",
-                    "client-crl-file",
-                    "peer-crl-file",
                     "config-file",
                     "take-over",
                     "check",
                     "version");
+
+    /** The flags that etcd's file cannot set. Ignoring them would let revoked certificates in. */
+    private static final Set<String> IGNORED_BY_ETCD = Set.of("client-crl-file", "peer-crl-file");
 
     /** The keys whose invalid values get etcd's special error message for URLs. */
     private static final Set<String> URL_KEYS =
@@ -77,6 +78,7 @@ public final class ConfigFile {
                     "client-cert-auth", "client-cert-auth",
                     "trusted-ca-file", "trusted-ca-file",
                     "auto-tls", "auto-tls",
+                    "allowed-cn", "client-cert-allowed-cn",
                     "allowed-hostname", "client-cert-allowed-hostname");
 
     private static final Map<String, String> PEER_TLS =
@@ -126,7 +128,6 @@ public final class ConfigFile {
                     "log-package-levels",
                     "experimental-backend-bbolt-freelist-type",
                     "experimental-snapshot-catch-up-entries",
-                    "client-transport-security.allowed-cn",
                     "client-transport-security.skip-client-san-verification",
                     "client-transport-security.ca-file",
                     "peer-transport-security.ca-file",
@@ -335,6 +336,8 @@ public final class ConfigFile {
                 if (!etcdKeyOf(key).equals(key)) {
                     values.addKeyWarning(
                             key, line(value), "is used, but etcd only reads " + etcdKeyOf(key));
+                } else if (IGNORED_BY_ETCD.contains(key)) {
+                    values.addKeyWarning(key, line(value), "is used, but etcd would ignore it");
                 }
             }
         }

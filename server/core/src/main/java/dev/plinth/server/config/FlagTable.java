@@ -396,6 +396,10 @@ public final class FlagTable {
                 "The etcd version to run as. With auto, a member keeps the version of its"
                         + " data or cluster until 'ctl upgrade' raises it.",
                 ACTIVE);
+        words(
+                "client-cert-allowed-cn",
+                "",
+                "Common names accepted in client certificates. etcd has this setting only in its configuration file.");
         bool(
                 "allow-lost-log",
                 "false",

@@ -61,7 +61,7 @@ public record TlsSettings(
                 flags.path("trusted-ca-file"),
                 flags.path("client-crl-file"),
                 flags.bool("client-cert-auth") || !flags.text("trusted-ca-file").isEmpty(),
-                /* allowedNames= */ List.of(),
+                flags.words("client-cert-allowed-cn"),
                 flags.words("client-cert-allowed-hostname"),
                 /* checksAddress= */ false,
                 /* isForPeers= */ false,

@@ -33,6 +33,7 @@ class FlagWarningsTest {
                 no-such-key: 1
                 data_dir: d
                 peer-crl-file: c
+                raft-read-timeout: 5
                 trusted-ca-file: t
                 peer-transport-security:
                   peer-cert-file: c
@@ -42,7 +43,8 @@ class FlagWarningsTest {
                 .contains(
                         "no-such-key is unknown and ignored\",\"line\":2",
                         "data_dir is ignored; did you mean data-dir?",
-                        "peer-crl-file is ignored: it only works as a flag",
+                        "peer-crl-file is used, but etcd would ignore it",
+                        "raft-read-timeout is ignored: it only works as a flag",
                         "trusted-ca-file is used, but etcd only reads client-transport-security.trusted-ca-file",
                         "security.peer-cert-file is ignored; did you mean peer-transport-security.cert-file?",
                         "security.snapshot-count is ignored; did you mean snapshot-count?")

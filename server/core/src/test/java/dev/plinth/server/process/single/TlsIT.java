@@ -366,6 +366,43 @@ class TlsIT {
 
     @Test
     @Tag("gate")
+    void configurationFileRestrictsCommonNamesAndRevokes() throws Exception {
+        TestAuthority.Identity good = authority.issue("good", "listed");
+        TestAuthority.Identity lost = authority.issue("lost", "listed");
+        Path revoked = dir.resolve("revoked.pem");
+        authority.revoke(revoked, lost.serial());
+        String settings =
+                """
+                data-dir: %s
+                listen-client-urls: https://127.0.0.1:%d
+                advertise-client-urls: https://127.0.0.1:%2$d
+                listen-peer-urls: http://127.0.0.1:%d
+                client-crl-file: %s
+                client-transport-security:
+                  cert-file: %s
+                  key-file: %s
+                  trusted-ca-file: %s
+                  allowed-cn: [listed]
+                """
+                        .formatted(
+                                dir.resolve("data"),
+                                port,
+                                LoopbackPorts.free(),
+                                revoked,
+                                server.certificate(),
+                                server.key(),
+                                authority.certificate());
+        Path file = Files.writeString(dir.resolve("member.yaml"), settings);
+        try (ServerProcess plinth = start("--config-file=" + file)) {
+            etcdctl(good, "put", "k", "v").succeeded();
+            assertCannotConnect(authority.issue("other", "unlisted"));
+            plinth.awaitLine("client certificate authentication failed");
+            assertCannotConnect(lost);
+        }
+    }
+
+    @Test
+    @Tag("gate")
     void certificateIdentifiesTheUser() throws Exception {
         TestAuthority.Identity root = authority.issue("root", "root");
         TestAuthority.Identity alice = authority.issue("alice", "alice");
