@@ -24,6 +24,7 @@ import dev.plinth.server.observability.Log;
 import dev.plinth.server.observability.RaftLoggerAdapter;
 import dev.plinth.server.replication.leadership.FastFailover;
 import dev.plinth.server.replication.leadership.LateHeartbeats;
+import dev.plinth.server.replication.member.PeerPrograms;
 import dev.plinth.server.replication.member.RequestIds;
 import dev.plinth.server.replication.proposals.ApplyBacklog;
 import dev.plinth.server.replication.proposals.ForwardedProposals;
@@ -691,6 +692,7 @@ public final class Consensus implements AutoCloseable {
             AgentWaker walWaker,
             AgentWaker applyWaker) {
         transport = sender;
+        parts.membership().setRunsEtcd(id -> sender.programs().of(id) == PeerPrograms.Program.ETCD);
         member.connect(transport);
         raftLoop.connect(transport, raftWaker, this::expireRequests);
         wal.connect(inbox::stored, inbox::endStoredBatch, applyLoop::install, walWaker);

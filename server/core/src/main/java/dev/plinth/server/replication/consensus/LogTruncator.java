@@ -30,7 +30,8 @@ import org.jspecify.annotations.Nullable;
  * own there.
  *
  * <p>A snapshot also follows the addition of a second learner, and a refused addition. etcd and
- * Plinth up to 0.5.0 judge these by their own limit whenever they replay them.
+ * Plinth up to 0.5.0 judge these by their own limit whenever they replay them. Another one follows
+ * the deletion of the last prefix quota, because etcd would execute what the quotas have refused.
  *
  * <p>A snapshot that is due normally waits for the next checkpoint, which may be seconds away. With
  * {@link Settings#forcesCheckpoints}, it forces a checkpoint instead, and the log in memory is

@@ -197,6 +197,7 @@ public final class Applier {
         if (!mayHoldResult) {
             waiters.releaseHeldResults();
         }
+        boolean hadQuotas = !store.quotas().isEmpty();
         long startNanos = recorder.now();
         ApplyResult result;
         try {
@@ -217,6 +218,9 @@ public final class Applier {
             // before the first row of the QuotaSwitch.
             cluster.markDisputedEntry();
             alarms.quotaSwitch().noteQuotas();
+        } else if (hadQuotas) {
+            // After a restart, nothing would show that the log has such entries.
+            cluster.markDisputedLog();
         }
         if (isRefused(result, EtcdError.NO_SPACE) && !alarms.isActive(AlarmType.NOSPACE)) {
             raiseNoSpace.run();

@@ -40,6 +40,12 @@ public interface ClusterState {
      */
     default void markDisputedEntry() {}
 
+    /**
+     * Like {@link #markDisputedEntry}, for all entries so far, and also for an etcd that later
+     * starts on this member's files. This costs a checkpoint.
+     */
+    default void markDisputedLog() {}
+
     /** What a member publishes about itself at each start. */
     record Attributes(String name, List<String> clientUrls) {
         /**

@@ -19,6 +19,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -104,8 +105,13 @@ public final class Membership implements ClusterState {
         view = right;
         members.refusedLearners().forEach(limit::rememberRefused);
         if (members.hasDisputedAddition()) {
-            markDisputedAddition();
+            markDisputedLog();
         }
+    }
+
+    /** Sets how to tell whether a member, given by its ID, is known to run etcd. */
+    public void setRunsEtcd(LongPredicate runsEtcd) {
+        limit.setRunsEtcd(runsEtcd);
     }
 
     /** Tells a member that joins which members the cluster has now. */
@@ -127,8 +133,12 @@ public final class Membership implements ClusterState {
         return hasDisputedEntry;
     }
 
-    /** etcd 3.5 also replays the additions since the last snapshot at each of its starts. */
-    private void markDisputedAddition() {
+    /**
+     * Asks for a snapshot. etcd sends new members the entries since the last one, and etcd 3.5 also
+     * replays the additions among them at each of its starts.
+     */
+    @Override
+    public void markDisputedLog() {
         if (limitsLearners()) {
             markDisputedEntry();
             needsSnapshot = true;
@@ -260,10 +270,10 @@ public final class Membership implements ClusterState {
         }
         if (refusal == EtcdError.TOO_MANY_LEARNERS) {
             limit.rememberRefused(ChangeRules.context(change).member());
-            markDisputedAddition();
+            markDisputedLog();
         } else if (refusal == null && change.type() == ConfChangeType.ADD_LEARNER_NODE) {
             if (view.learnerCount() > 0) {
-                markDisputedAddition();
+                markDisputedLog();
             }
         } else if (change.type() == ConfChangeType.REMOVE_NODE) {
             var _ = limit.takeRefused(change.nodeId());

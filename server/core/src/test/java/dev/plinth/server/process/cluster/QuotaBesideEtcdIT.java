@@ -6,7 +6,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.common.util.concurrent.Futures;
 import com.google.common.util.concurrent.ListenableFuture;
 import com.google.protobuf.ByteString;
+import dev.plinth.api.etcdserverpb.ClusterGrpc;
+import dev.plinth.api.etcdserverpb.DeleteRangeRequest;
 import dev.plinth.api.etcdserverpb.KVGrpc;
+import dev.plinth.api.etcdserverpb.MemberAddRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.PutResponse;
 import dev.plinth.server.harness.ClusterNode;
@@ -67,18 +70,61 @@ class QuotaBesideEtcdIT {
 
     @Test
     void etcdDoesNotCarryOutWhatAQuotaHasRefusedWhileItsMemberWasDown() {
-        for (int i = 1; i <= 3; i++) {
+        ClusterNode leader = foundWithPlinth(3);
+        ClusterNode replaced =
+                leader.equals(members.getLast()) ? members.getFirst() : members.getLast();
+        replaced.process().stop();
+        addRefusedEntries(leader);
+
+        replaced.startAgainAsEtcd().process().awaitReady();
+        put(replaced, "/other", "");
+        assertThat(replaced.revision()).isEqualTo(leader.revision());
+        ClusterNode.assertSameHash(members);
+    }
+
+    @Test
+    void etcdPassesNoRefusedWriteOnAfterTheQuotasWereDeleted() {
+        ClusterNode first = foundWithPlinth(1);
+        addRefusedEntries(first);
+        var _ =
+                first.keys()
+                        .deleteRange(
+                                DeleteRangeRequest.newBuilder()
+                                        .setKey(ByteString.copyFromUtf8("/plinth/quota/"))
+                                        .setRangeEnd(ByteString.copyFromUtf8("/plinth/quota0"))
+                                        .build());
+        first.process().stop();
+        first.startAgainAsEtcd().process().awaitReady();
+
+        ClusterNode second = ClusterNode.etcd("m2", dir);
+        members.add(second);
+        var _ =
+                ClusterGrpc.newBlockingStub(first.channel())
+                        .withWaitForReady()
+                        .withDeadlineAfter(30, TimeUnit.SECONDS)
+                        .memberAdd(
+                                MemberAddRequest.newBuilder()
+                                        .addPeerURLs(second.peerUrl())
+                                        .build());
+        second.start(ClusterNode.cluster(members), "existing", List.of()).process().awaitReady();
+        put(second, "/other", "");
+        assertThat(second.revision()).isEqualTo(first.revision());
+        ClusterNode.assertSameHash(members);
+    }
+
+    /** Returns the leader. */
+    private ClusterNode foundWithPlinth(int size) {
+        for (int i = 1; i <= size; i++) {
             members.add(ClusterNode.plinth("m" + i, dir));
         }
         String cluster = ClusterNode.cluster(members);
         members.forEach(node -> node.start(cluster, "new", List.of("--compat-version=3.5")));
         members.forEach(node -> node.process().awaitReady());
-        ClusterNode leader = ClusterNode.awaitLeader(members);
-        ClusterNode replaced =
-                leader.equals(members.getLast()) ? members.getFirst() : members.getLast();
-        replaced.process().stop();
+        return ClusterNode.awaitLeader(members);
+    }
 
-        // Only a write that races for the last room gets into the log, and is refused there.
+    /** Only a write that races for the last room gets into the log, and is refused there. */
+    private static void addRefusedEntries(ClusterNode leader) {
         long refusedEntries = 0;
         for (int round = 0; round < 100 && refusedEntries < 10; round++) {
             put(leader, "/plinth/quota//" + round + "/", "keys=1");
@@ -87,11 +133,6 @@ class QuotaBesideEtcdIT {
             refusedEntries += leader.status().getRaftIndex() - before - 1;
         }
         assertThat(refusedEntries).isGreaterThanOrEqualTo(10);
-
-        replaced.startAgainAsEtcd().process().awaitReady();
-        put(replaced, "/other", "");
-        assertThat(replaced.revision()).isEqualTo(leader.revision());
-        ClusterNode.assertSameHash(members);
     }
 
     private static void putAtOnce(ClusterNode at, String prefix) {

@@ -24,6 +24,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class MembershipTest {
@@ -87,6 +88,17 @@ class MembershipTest {
         assertThat(members.view().list()).containsExactly(voter(1), learner(2));
         assertThat(members.takeSnapshotRequest()).isTrue();
         assertThat(members.takeSnapshotRequest()).isFalse();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"3.5.0, 2, 1", "3.5.0, 9, 2", "3.6.0, 2, 2"})
+    void additionWithoutLimitIsJudgedLikeAnEtcd35ThatIsAMember(
+            String version, long etcdId, long learners) {
+        Membership members = member(1, 3);
+        members.setRunsEtcd(id -> id == etcdId);
+        inEntry(() -> members.setClusterVersion(version, true));
+        apply(members, add(voter(1)), add(voter(2)), add(learner(3)), add(learner(4)));
+        assertThat(members.view().learnerCount()).isEqualTo(learners);
     }
 
     /** The cluster has refused learner 3, and has had learner 4 for a while. */
