@@ -70,7 +70,7 @@ final class BackupMaintenance {
                 hasWorked |=
                         expiryBackoff.attempt(() ->
                                 retention.doWork(
-                                        copier.copyInProgress(), isShortOfRoom, nanosSinceJump()));
+                                        copier.copyInProgress(), isShortOfRoom, steadyNanos()));
             }
             return hasWorked;
         }
@@ -99,7 +99,9 @@ final class BackupMaintenance {
     /** The wall clock minus the monotonic clock at the last step. A change shows a jump. */
     private long lastClockOffsetMillis;
 
-    private long lastJumpNanos;
+    /** When the wall clock has last jumped ahead, or else when this object was created. */
+    private long steadySinceNanos;
+
     private boolean hasJumped;
 
     BackupMaintenance(Supplier<Backend> backend, Archive archive, BackupContext context) {
@@ -124,6 +126,7 @@ final class BackupMaintenance {
                         expiryBackoff,
                         surveyBackoff);
         this.lastClockOffsetMillis = clockOffsetMillis();
+        this.steadySinceNanos = context.clock().monotonicNanos();
     }
 
     /** Does one step of each kind of work that is due. Returns whether there was any. */
@@ -182,7 +185,7 @@ final class BackupMaintenance {
                         retention.doWork(
                                 /* copyInProgress= */ null,
                                 /* isShortOfRoom= */ true,
-                                nanosSinceJump()));
+                                steadyNanos()));
     }
 
     /** The time until the next step, unless an upload wakes the maintenance earlier. */
@@ -226,14 +229,14 @@ final class BackupMaintenance {
         long offset = clockOffsetMillis();
         if (offset - lastClockOffsetMillis > context.pace().heartbeatsToMillis(1)) {
             hasJumped = true;
-            lastJumpNanos = context.clock().monotonicNanos();
+            steadySinceNanos = context.clock().monotonicNanos();
         }
         lastClockOffsetMillis = offset;
-        return nanosSinceJump() >= Retention.periodNanos(context.pace());
+        return !hasJumped || steadyNanos() >= Retention.periodNanos(context.pace());
     }
 
-    private long nanosSinceJump() {
-        return hasJumped ? context.clock().monotonicNanos() - lastJumpNanos : Long.MAX_VALUE;
+    private long steadyNanos() {
+        return context.clock().monotonicNanos() - steadySinceNanos;
     }
 
     private long clockOffsetMillis() {

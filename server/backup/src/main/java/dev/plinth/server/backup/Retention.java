@@ -81,9 +81,9 @@ final class Retention {
      * @param copyInProgress the full copy in progress, whose objects must stay; null if there is
      *     none
      * @param isShortOfRoom whether uploads or copies fail, which may be for lack of space
-     * @param nanosSinceJump the time since the wall clock has jumped ahead
+     * @param steadyNanos for how long this member has seen the wall clock run without a jump
      */
-    boolean doWork(@Nullable CopyDraft copyInProgress, boolean isShortOfRoom, long nanosSinceJump)
+    boolean doWork(@Nullable CopyDraft copyInProgress, boolean isShortOfRoom, long steadyNanos)
             throws IOException {
         if (session.isOwnerInDoubt
                 || (session.isMainIdOutdated(context) && !session.label.mainId().isEmpty())) {
@@ -98,15 +98,15 @@ final class Retention {
                 return false;
             }
             // A full target takes no copies that could confirm the clock, and must still expire.
-            long steadyNanos =
-                    isShortOfRoom
+            // But a clock that was wrong at the start gets as long to be corrected as after a jump.
+            long trustedNanos =
+                    isShortOfRoom && steadyNanos >= periodNanos(context.pace())
                             ? Long.MAX_VALUE
                             : Math.min(
-                                    nanosSinceJump,
-                                    context.clock().monotonicNanos() - createdNanos);
+                                    steadyNanos, context.clock().monotonicNanos() - createdNanos);
             Expiry expiry =
                     new Expiry(
-                            session, archive, context, TimeUnit.NANOSECONDS.toMillis(steadyNanos));
+                            session, archive, context, TimeUnit.NANOSECONDS.toMillis(trustedNanos));
             plan = new ArrayDeque<>(expiry.plan(copyInProgress));
             lastPlanNanos = context.clock().monotonicNanos();
             isDue = false;

@@ -200,4 +200,21 @@ class BackupCostTest {
         leader.workFor(4 * HOUR + 30 * MINUTE);
         assertThat(site.target.names("/copies/")).doesNotContainAnyElementsOf(copies);
     }
+
+    @Test
+    void fullTargetGoesByTheClockOnlyAnHourAfterAStart() {
+        site.schedule = schedule(1000, 20 * MINUTE, 5 * HOUR, 1, 1024);
+        Member leader = cluster.startLeader();
+        leader.workFor(2 * HOUR);
+        List<String> copies = site.target.names("/copies/");
+        int full = site.target.objects.size();
+        site.target.exceedsShare = _ -> site.target.objects.size() >= full;
+        site.jumpMillis = 365 * 24 * HOUR;
+        leader = cluster.restart(leader);
+        leader.workFor(50 * MINUTE);
+        assertThat(site.target.names("/copies/")).containsAll(copies);
+
+        leader.workFor(20 * MINUTE);
+        assertThat(leader.backup.status().problems()).isEmpty();
+    }
 }
