@@ -317,6 +317,7 @@ record SnapshotRestore(UtilContext context) {
                     """
                     the restored main store would admit every client, and so perhaps your tenants: %s.
                     Repeat the command with --main-client-name NAMES on all members, to admit only these clients.
+                    Where it has already succeeded without that flag, delete the restored directory first.
                     If no keyspace had client names or server names, repeat it with --main-admit-all\
                     """
                             .formatted(sign));
