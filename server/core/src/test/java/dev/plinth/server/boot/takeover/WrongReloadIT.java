@@ -44,8 +44,11 @@ import org.junit.jupiter.api.io.TempDir;
 class WrongReloadIT {
     private static final Duration LIMIT = Duration.ofMinutes(1);
 
-    /** A slice may share its cores with many other tests, which slows each start. */
-    private static final long LEASE_SECONDS = Sizes.of(15, 5);
+    /**
+     * A wrong CA can cost the client three attempts to connect, which gRPC spreads over 5 s. A
+     * slice may also share its cores with many other tests, which slows each start.
+     */
+    private static final long LEASE_SECONDS = Sizes.of(15, 10);
 
     private static final int SLICE = 3;
     private static final String COMPLETE = "take-over: complete";
