@@ -106,6 +106,7 @@ class ChangedValueIT {
 
     private void assertCopiesFailOrWarn(String place) throws IOException {
         Path output = dir.resolve("output");
+        Path restored = dir.resolve("restored");
         Path renamed = Files.copy(file(), file().resolveSibling("db.before"));
         for (Path source : List.of(file(), renamed)) {
             assertFails(
@@ -115,8 +116,9 @@ class ChangedValueIT {
                             "restore",
                             source.toString(),
                             "--skip-hash-check",
-                            "--data-dir=" + output),
+                            "--data-dir=" + restored),
                     source + ": page ");
+            assertThat(restored.toFile().list()).containsExactly("restore.unfinished");
         }
         assertFails(plinth("bolt", "compact", "-o", output.toString(), file().toString()), place);
         assertThat(output).doesNotExist();
