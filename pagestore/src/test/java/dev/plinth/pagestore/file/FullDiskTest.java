@@ -323,8 +323,8 @@ class FullDiskTest {
             verify(database);
             database.update(write -> map(write).clear());
             committed.clear();
-            database.checkpoint();
             database.update(_ -> {}); // bbolt's list reuses pages one commit later
+            database.checkpoint();
             assertThat(put(database, 0, 50_000)).isTrue();
             verify(database);
         }
