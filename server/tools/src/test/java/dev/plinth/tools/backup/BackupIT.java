@@ -165,7 +165,8 @@ class BackupIT {
             member.awaitLine(COPIED);
             assertThat(ctl(member.endpoint(), "put key " + "x".repeat(20_000))).isEqualTo("OK\n");
             member.awaitLine("the backup has a gap");
-            member.awaitLine("a full copy has expired");
+            // The earlier history expires only when the new one is 30 s old.
+            member.awaitStartLine("a full copy has expired");
             assertThat(ctl(member.endpoint(), "put key last")).isEqualTo("OK\n");
             await("one copy of revision 4", () -> copies().matches("\\d+-\\w+-4-\\S+"));
         }

@@ -196,9 +196,11 @@ class RemediesIT {
             site.stopAll();
 
             // This start fails after the main store has removed the other member.
-            String missingKey = "--backup-key-file=" + folder.resolve("none");
-            assertThatThrownBy(() -> site.start(1, "--force-new-cluster", missingKey))
-                    .hasMessageContaining("--backup-key-file");
+            Path obstacle = Site.replica(site.data(1), "shop").resolve("member/force-new-cluster");
+            Files.createDirectory(obstacle);
+            assertThatThrownBy(() -> site.start(1, "--force-new-cluster"))
+                    .hasMessageContaining("cannot force new clusters for the keyspaces");
+            Files.delete(obstacle);
             site.start(1);
             site.awaitServing();
 
