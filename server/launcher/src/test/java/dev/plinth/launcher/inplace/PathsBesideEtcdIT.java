@@ -133,7 +133,8 @@ class PathsBesideEtcdIT extends BesideEtcd {
                         "ETCDCTL_CACERT=$dir/$CA run $ETCDCTL --endpoints $TARGET get key",
                         "run $ETCDUTL snapshot status $dir/snapshot.db",
                         "run $ETCDUTL snapshot restore $FILES/snapshot.db --data-dir $dir/data",
-                        "run $ETCDUTL snapshot restore $FILES/snapshot.db --data-dir data --wal-dir $dir/wal",
+                        // Every failed restore leaves this mark.
+                        "if_plinth install -D /dev/null data/restore.unfinished; run $ETCDUTL snapshot restore $FILES/snapshot.db --data-dir data --wal-dir $dir/wal",
                         "if_plinth run $PLINTH bolt compact -o $dir/copy $FILES/snapshot.db",
                         "if_plinth run $PLINTH dump-db list-bucket $dir/snapshot.db",
                         "if_plinth run $PLINTH dump-logs $dir",
@@ -201,9 +202,9 @@ class PathsBesideEtcdIT extends BesideEtcd {
                                 + LATIN_1
                                 + "/{cluster,data/member/snap}; cd donn*/data/member/snap\n"
                                 + """
-                                cp $FILES/snapshot.db db; echo 1 $PORT >../../../cluster/cluster
+                                head -c -32 $FILES/snapshot.db >db; echo 1 $PORT >../../../cluster/cluster
                                 for file in db ../snap/db ../../../data/member/snap/db; do
-                                  run $ETCDUTL snapshot restore $file --data-dir ../../../restored; rm -r ../../../restored
+                                  run $ETCDUTL snapshot restore $file --skip-hash-check --data-dir ../../../restored; rm -r ../../../restored
                                   if_plinth eval 'cmp db "$(sed -n "s/.*util recover \\(.*\\) shows.*/\\1/p" $OUT/errors)/member/snap/db"'
                                 done
                                 if_plinth run $PLINTH cluster down --folder ../../../cluster >/dev/null
