@@ -47,7 +47,7 @@ class KeyspacesCommandIT {
         String tables = out.toString(StandardCharsets.UTF_8);
         System.out.println(tables);
         assertThat(exitCode).as(err.toString(StandardCharsets.UTF_8)).isZero();
-        assertThat(tables.lines().filter(line -> line.matches(".*: (met|MISSED)"))).hasSize(31);
+        assertThat(tables.lines().filter(line -> line.matches(".*: (met|MISSED)"))).hasSize(32);
         assertThat(tables)
                 .containsPattern("disk, MB +[0-7]\\.\\d+ .* at most 8: met")
                 .containsPattern("not fully served +0 .*: met")
