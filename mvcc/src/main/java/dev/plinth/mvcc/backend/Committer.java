@@ -223,6 +223,13 @@ public final class Committer {
         return backend.flusher().writeBehind() ? 1 : 0;
     }
 
+    /**
+     * Makes the next checkpoint due, as if enough had been flushed. This does not wait. Any thread.
+     */
+    public void checkpointSoon() {
+        flushedBytes.accumulateAndGet(options.checkpointBytes(), Math::max);
+    }
+
     /** Makes a checkpoint if one is due. Returns 1 if it did, otherwise 0. */
     public int doCheckpoints(long nowNanos) {
         if (!hasCheckpointIntervalBegun) {

@@ -331,6 +331,11 @@ public final class ApplyLoop implements Agent {
         waker.wake();
     }
 
+    /** Asks for a checkpoint in the background. Unlike the two above, it makes no entry wait. */
+    void checkpointSoon() {
+        backend.committer().checkpointSoon();
+    }
+
     /** Whether the log has all applied entries. If not, its next write wakes this loop. */
     private boolean isAllStoredOrWake() {
         return storedIndex.reachedOrWake(backend.consistentIndex());

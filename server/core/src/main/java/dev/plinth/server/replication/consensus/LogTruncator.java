@@ -318,7 +318,9 @@ public final class LogTruncator {
         ReplayLimit.Need need =
                 replayLimit.check(
                         appliedIndex, applyLoop.appliedBytes(), snapshotSequencer.newestIndex());
-        if (need != ReplayLimit.Need.NOTHING) {
+        if (need == ReplayLimit.Need.CHECKPOINT_SOON) {
+            applyLoop.checkpointSoon();
+        } else if (need != ReplayLimit.Need.NOTHING) {
             requestedSnapshotIndex = appliedIndex;
         }
         if (need == ReplayLimit.Need.SNAPSHOT_NOW) {

@@ -10,6 +10,9 @@ final class ReplayLimit {
     enum Need {
         NOTHING,
         SNAPSHOT_AT_NEXT_CHECKPOINT,
+
+        /** The snapshot that was asked for still waits for its checkpoint. */
+        CHECKPOINT_SOON,
         SNAPSHOT_NOW
     }
 
@@ -18,6 +21,12 @@ final class ReplayLimit {
 
     /** An early request lets an ordinary checkpoint take the snapshot, so that nobody waits. */
     private static final int REQUEST_DIVISOR = 4;
+
+    /**
+     * From this part of the limit on, checkpoints come early. The rest leaves room for what a
+     * member applies while its disk stalls, when a forced snapshot would make all calls wait.
+     */
+    private static final int EARLY_CHECKPOINT_DIVISOR = 2;
 
     private final long bytesMax;
 
@@ -54,7 +63,9 @@ final class ReplayLimit {
         long position = position(appliedIndex, appliedBytes);
         long bytes = position - snapshotPosition;
         if (bytes <= (requestedIndex == 0 ? bytesMax / REQUEST_DIVISOR : bytesMax)) {
-            return Need.NOTHING;
+            return bytes > bytesMax / EARLY_CHECKPOINT_DIVISOR
+                    ? Need.CHECKPOINT_SOON
+                    : Need.NOTHING;
         }
         requestedIndex = appliedIndex;
         requestedPosition = position;

@@ -1,5 +1,6 @@
 package dev.plinth.server.replication.consensus;
 
+import static dev.plinth.server.replication.consensus.ReplayLimit.Need.CHECKPOINT_SOON;
 import static dev.plinth.server.replication.consensus.ReplayLimit.Need.NOTHING;
 import static dev.plinth.server.replication.consensus.ReplayLimit.Need.SNAPSHOT_AT_NEXT_CHECKPOINT;
 import static dev.plinth.server.replication.consensus.ReplayLimit.Need.SNAPSHOT_NOW;
@@ -16,8 +17,9 @@ final class ReplayLimitTest {
     void nobodyWaitsWhileCheckpointsKeepUp() {
         assertThat(limit.check(101, 4 * MB, 100)).isEqualTo(NOTHING);
         assertThat(limit.check(102, 6 * MB, 100)).isEqualTo(SNAPSHOT_AT_NEXT_CHECKPOINT);
-        assertThat(limit.check(103, 19 * MB, 100)).isEqualTo(NOTHING);
-        assertThat(limit.check(104, 22 * MB, 102)).isEqualTo(SNAPSHOT_AT_NEXT_CHECKPOINT);
+        assertThat(limit.check(103, 9 * MB, 100)).isEqualTo(NOTHING);
+        assertThat(limit.check(104, 19 * MB, 100)).isEqualTo(CHECKPOINT_SOON);
+        assertThat(limit.check(105, 22 * MB, 102)).isEqualTo(SNAPSHOT_AT_NEXT_CHECKPOINT);
     }
 
     @Test
