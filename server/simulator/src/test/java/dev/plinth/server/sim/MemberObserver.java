@@ -98,9 +98,12 @@ public final class MemberObserver {
     public void recordApplied(long applied) {
         while (seenApplied < applied) {
             Entry entry = record.entry(++seenApplied);
-            if (entry == null) {
-                // A member that is ahead of its log applies only entries of the current term.
-                entry = committed.loggedAt(seenApplied, member.backend().get().consistentTerm());
+            if (entry == null || seenApplied > member.consensus().member().storedIndex()) {
+                // A member that is ahead of its log applies only entries of the current term. Its
+                // log may still have an earlier leader's entry in that place.
+                Entry current =
+                        committed.loggedAt(seenApplied, member.backend().get().consistentTerm());
+                entry = current == null ? entry : current;
             }
             if (entry != null) {
                 committed.applied(index, entry);

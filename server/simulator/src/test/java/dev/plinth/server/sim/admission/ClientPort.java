@@ -140,7 +140,8 @@ final class ClientPort {
     }
 
     boolean hasCallsThatWaitForMemory() {
-        return memory.waitingCalls() > 0;
+        // The budget does not count the watches that wait for room for their events.
+        return memory.waitingCalls() > 0 || calls.stream().anyMatch(SimulatedCall::waitsForEvents);
     }
 
     /**

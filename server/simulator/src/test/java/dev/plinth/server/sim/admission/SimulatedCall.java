@@ -66,6 +66,7 @@ final class SimulatedCall extends Call {
         this.port = connection.port();
         this.conduct = conduct;
         this.onEnd = onEnd;
+        this.decodes = isWatch();
     }
 
     // --- the client's side ---
@@ -128,6 +129,11 @@ final class SimulatedCall extends Call {
             return true;
         }
         return writtenBytes > takenBytes ? !isReady() : isWatch();
+    }
+
+    /** Whether this is a watch that could take more of the events that it has asked for. */
+    boolean waitsForEvents() {
+        return isWatch() && isReady() && pairs < request.pairs();
     }
 
     boolean isWatch() {

@@ -30,6 +30,9 @@ final class LastingFaults {
     /** Nothing that the stewards can settle, or explain, may take longer. */
     private static final long PATIENCE_NANOS = 18 * SECOND;
 
+    /** Voters defragment one after the other, so each beyond the third adds its turn. */
+    private static final long TURN_NANOS = 4 * SECOND;
+
     private static final int MISSED_BURSTS = 12;
     private static final int BURST_ENTRIES = 20;
 
@@ -253,11 +256,17 @@ final class LastingFaults {
                 isWhole && world.pods.stream().noneMatch(pod -> pod.slot.isLeader()));
     }
 
+    private long patienceNanos() {
+        int voters = world.cluster().confState().voters().size();
+        int moreTurns = fault == Fault.FULL_WITHOUT_A_VOTER ? Math.max(0, voters - 3) : 0;
+        return PATIENCE_NANOS + moreTurns * TURN_NANOS;
+    }
+
     private void mustEnd(String property, String condition, boolean holds) {
         if (!holds) {
             since.remove(condition);
         } else if (time.now() - since.computeIfAbsent(condition, _ -> time.now())
-                > PATIENCE_NANOS) {
+                > patienceNanos()) {
             throw new Violation(property, condition);
         }
     }
