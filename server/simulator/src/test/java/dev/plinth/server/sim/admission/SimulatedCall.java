@@ -131,9 +131,12 @@ final class SimulatedCall extends Call {
         return writtenBytes > takenBytes ? !isReady() : isWatch();
     }
 
-    /** Whether this is a watch that could take more of the events that it has asked for. */
+    /**
+     * Whether this is a watch that could take more of the events that it has asked for. A watch of
+     * new writes asks for no fixed number.
+     */
     boolean waitsForEvents() {
-        return isWatch() && isReady() && pairs < request.pairs();
+        return isWatch() && isReady() && (pairs < request.pairs() || request.pairs() == 0);
     }
 
     boolean isWatch() {
