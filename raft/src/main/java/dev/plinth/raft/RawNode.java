@@ -681,6 +681,11 @@ public final class RawNode {
         return raft.log.storedIndex();
     }
 
+    /** Whether a snapshot has replaced the log, and was not reported as stored yet. */
+    public boolean hasUnstoredSnapshot() {
+        return raft.log.unstable().snapshot() != null;
+    }
+
     /** Whether this leader is handing its leadership to another member. */
     public boolean isTransferringLeadership() {
         return raft.leadTransferee != Raft.NONE;

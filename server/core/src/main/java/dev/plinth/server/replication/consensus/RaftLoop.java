@@ -453,8 +453,19 @@ public final class RaftLoop implements Agent {
     private int runInbox() {
         int done = inbox.runAll(output);
         raftAppliedIndex = Math.min(node.appliedIndex(), node.storedIndex());
-        raftStoredIndex = node.storedIndex();
+        updateStoredIndex();
         return done;
+    }
+
+    /**
+     * raft counts a leader's snapshot as stored from its arrival. Until the disk has it, only the
+     * entries that were committed before are known to be the right ones.
+     */
+    private void updateStoredIndex() {
+        raftStoredIndex =
+                node.hasUnstoredSnapshot()
+                        ? Math.min(raftStoredIndex, committedIndex)
+                        : node.storedIndex();
     }
 
     private void tick(long now) {
@@ -576,7 +587,7 @@ public final class RaftLoop implements Agent {
         requireNotDecreased("the commit index", committedIndex, node.committedIndex());
         boolean hasCommitted = node.committedIndex() > committedIndex;
         // Set this first: new entries may have replaced stored ones, and be committed already.
-        raftStoredIndex = node.storedIndex();
+        updateStoredIndex();
         committedIndex = node.committedIndex();
         SoftState soft = work.takeSoftState();
         if (soft != null) {
