@@ -1,8 +1,9 @@
 package dev.plinth.server.clients.budget;
 
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -28,8 +29,12 @@ public final class ClientBacklog {
     private final MemoryBudget memory;
     private final AtomicLong watchBytes = new AtomicLong();
     private final AtomicLong readBytes = new AtomicLong();
-    private final Set<Runnable> waiters = ConcurrentHashMap.newKeySet();
-    private final Set<Runnable> checkTasks = ConcurrentHashMap.newKeySet();
+
+    // Each task has the number of its arrival, so that they run in that order.
+    private final Map<Runnable, Long> waiters = new ConcurrentHashMap<>();
+    private final Map<Runnable, Long> checkTasks = new ConcurrentHashMap<>();
+    private final AtomicLong arrivals = new AtomicLong();
+
     private final AtomicInteger secondsWithoutReserve = new AtomicInteger();
     private volatile boolean countsWhole;
 
@@ -138,7 +143,7 @@ public final class ClientBacklog {
         if (!memory.isBounded() || isBelowHalf()) {
             return true;
         }
-        waiters.add(waiter);
+        waiters.putIfAbsent(waiter, arrivals.incrementAndGet());
         memory.scheduleCheck();
         memory.reportShortage();
         // Check again, because another thread may have released backlog before the waiter was
@@ -157,7 +162,7 @@ public final class ClientBacklog {
 
     /** Runs a task once, with the budget's next check. That comes within a second. */
     public void runAtNextCheck(Runnable task) {
-        checkTasks.add(task);
+        checkTasks.putIfAbsent(task, arrivals.incrementAndGet());
         memory.scheduleCheck();
     }
 
@@ -185,10 +190,12 @@ public final class ClientBacklog {
         }
     }
 
-    private static void runOnce(Set<Runnable> tasks) {
-        for (Runnable task : List.copyOf(tasks)) {
-            if (tasks.remove(task)) {
-                task.run();
+    private static void runOnce(Map<Runnable, Long> tasks) {
+        List<Map.Entry<Runnable, Long>> inOrder = new ArrayList<>(tasks.entrySet());
+        inOrder.sort(Map.Entry.comparingByValue());
+        for (Map.Entry<Runnable, Long> task : inOrder) {
+            if (tasks.remove(task.getKey()) != null) {
+                task.getKey().run();
             }
         }
     }

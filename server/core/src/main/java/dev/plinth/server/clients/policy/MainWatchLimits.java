@@ -7,10 +7,10 @@ import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.budget.PauseDetector;
 import dev.plinth.server.rpc.Call;
 import io.grpc.Status;
+import java.util.Collections;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
@@ -55,8 +55,8 @@ public final class MainWatchLimits {
     /** The stream that has been stalled for longest is the first. Guarded by its own lock. */
     private final Set<Stream> stalled = new LinkedHashSet<>();
 
-    /** The streams that were refused since the last check. */
-    private final Set<Stream> refused = ConcurrentHashMap.newKeySet();
+    /** The streams that were refused since the last check. They try again in this order. */
+    private final Set<Stream> refused = Collections.synchronizedSet(new LinkedHashSet<>());
 
     // Only the budget's check writes these.
     private volatile int shortageSeconds;
