@@ -110,12 +110,28 @@ record TwinSchedule(List<Step> steps, long nanos, long loadGapNanos) {
             longestDelay = Math.max(longestDelay, step.link().delayNanos());
             at += longestDelay + step.link().lagNanos();
             at += step.link().transferNanos(EARLY_BYTES);
+            at = afterCatchUp(steps, at, heartbeat);
         }
         at += 2 * options.electionNanos();
         if (random.nextInt(3) == 0) {
             at = failLeader(steps, at, isSilent, options, random);
         }
         return new TwinSchedule(List.copyOf(steps), at, /* loadGapNanos= */ 0);
+    }
+
+    /**
+     * Right after a burst, a follower stores its backlog in a few large batches. How many of them
+     * precede a fault is a matter of chance, and so is how much the leader commits. So no fault
+     * begins then.
+     */
+    private static long afterCatchUp(List<Step> steps, long at, long heartbeat) {
+        for (Step step : steps) {
+            long end = step.burstEnd() + NOTICE_HEARTBEATS * heartbeat;
+            if (step.puts() > 0 && step.burstEnd() <= at && at < end) {
+                return end;
+            }
+        }
+        return at;
     }
 
     /**
