@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class MemoryBudgetTest {
@@ -125,6 +126,17 @@ class MemoryBudgetTest {
             assertThat(told).containsExactly("woken");
             assertThat(planned).isEmpty();
         }
+    }
+
+    @Test
+    void streamsAreWokenInTheOrderOfTheirArrival() {
+        memory.backlog().charge(Use.WATCHES, plan.budgetBytes());
+        List<String> names = IntStream.range(0, 20).mapToObj(i -> "stream " + i).toList();
+        for (String name : names) {
+            assertThat(memory.backlog().hasReserve(() -> told.add(name))).isFalse();
+        }
+        memory.backlog().release(Use.WATCHES, plan.budgetBytes());
+        assertThat(told).isEqualTo(names);
     }
 
     @Test

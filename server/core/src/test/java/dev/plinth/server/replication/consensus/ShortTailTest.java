@@ -102,6 +102,34 @@ final class ShortTailTest {
         assertThat(reads).containsExactly(agreed + 1);
     }
 
+    @Test
+    void divergentTailDoesNotCountAsStoredWhileASnapshotWaitsForTheDisk() {
+        OneMember former = cluster.at(leader);
+        long agreed = former.log.durableIndex();
+        cluster.stop(leader);
+        for (int i = 0; i < 5; i++) {
+            former.propose();
+        }
+        former.settle();
+        cluster.wire.clear();
+        cluster.pass(30 * OneMember.TICK_NANOS);
+        int third = (leader + 2) % 3;
+        handOver(third);
+        write(third, 8, (int) OneMember.CATCH_UP_BYTES / 4);
+
+        former.isLogStalled = true;
+        reconnect(leader);
+        cluster.pass(5 * OneMember.TICK_NANOS);
+        assertThat(former.consensus.member().committedIndex()).isGreaterThan(agreed + 5);
+        assertThat(former.consensus.member().storedIndex()).isEqualTo(agreed);
+
+        former.isLogStalled = false;
+        cluster.pass(5 * OneMember.TICK_NANOS);
+        assertThat(former.log.snapshots()).hasSize(1);
+        assertThat(former.consensus.member().storedIndex())
+                .isEqualTo(cluster.at(third).log.durableIndex());
+    }
+
     private void handOver(int place) {
         cluster.at(cluster.leaderSeenBy(place))
                 .consensus
