@@ -95,6 +95,8 @@
     <jacoco.agent></jacoco.agent>
     <skipTests>false</skipTests>
     <skip.unit.tests>${skipTests}</skip.unit.tests>
+    <!-- Unit tests with this JUnit tag run only in .ci/release, or if -Dtest names them. -->
+    <test.excluded.tags>slow</test.excluded.tags>
     <!-- Which process tests (*IT) run, as an expression of JUnit tags. docs/develop/contributing.md explains the tags. -->
     <it.tags>main &amp; !gate</it.tags>
     <!--
@@ -518,6 +520,7 @@
           <argLine>@{jacoco.agent} -ea -Xmx2g -XX:+UseSerialGC ${test.compiler} --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow ${test.opens} ${test.args}</argLine>
           <skipTests>${skip.unit.tests}</skipTests>
           <forkCount>${test.forks}</forkCount>
+          <excludedGroups>${test.excluded.tags}</excludedGroups>
           <environmentVariables>
             <!-- Without a UTF-8 locale, the JVM refuses file names that are not ASCII. -->
             <LC_ALL>C.UTF-8</LC_ALL>
@@ -728,6 +731,17 @@
           </plugin>
         </plugins>
       </build>
+    </profile>
+    <profile>
+      <id>named-unit-tests</id>
+      <activation>
+        <property>
+          <name>test</name>
+        </property>
+      </activation>
+      <properties>
+        <test.excluded.tags>none</test.excluded.tags>
+      </properties>
     </profile>
     <profile>
       <!-- -Dit.test=NAME runs that process test whatever its tags are, and no unit tests. -->

@@ -218,7 +218,7 @@
               <excludes>
                 <exclude>**/*LincheckTest.java</exclude>
               </excludes>
-              <excludedGroups>lincheck</excludedGroups>
+              <excludedGroups>lincheck | ${test.excluded.tags}</excludedGroups>
             </configuration>
           </execution>
           <execution>

@@ -11,10 +11,12 @@ import dev.plinth.walio.peers.Sizes;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Small entries that write very much. These tests also pass with {@code -Xmx48m}. */
+@Tag("slow")
 class LargeEntryTest {
     private static final int SPILL_BYTES = 2 << 20;
     private static final int MEGABYTE = 1_000_000;

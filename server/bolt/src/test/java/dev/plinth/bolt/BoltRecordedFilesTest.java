@@ -14,6 +14,7 @@ import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -22,6 +23,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Runs five commands on every recorded file, intact and damaged. The output must equal bbolt's;
  * where bbolt crashed, the tool must print an error with the file and the page.
  */
+@Tag("slow")
 class BoltRecordedFilesTest {
     @TempDir private Path directory = Path.of("");
 

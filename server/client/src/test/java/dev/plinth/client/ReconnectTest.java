@@ -6,10 +6,12 @@ import dev.plinth.api.etcdserverpb.WatchRequest;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests that a client finds a server again that was down for long. */
+@Tag("slow")
 class ReconnectTest {
     /**
      * With gRPC's growing pauses, the attempt after these would come after 34 s at the earliest.

@@ -87,7 +87,6 @@ class LauncherIT {
 
     /** {@code mvn verify} makes the archives, as does {@code ./plinth --archive-classes}. */
     @Test
-    @Tag("main")
     void serverAndCtlStartFromArchivesOfClasses() throws IOException, InterruptedException {
         assertLoadsFromArchive("version", "dev.plinth.server.boot.Main", "");
         assertLoadsFromArchive("version", "dev.plinth.server.boot.Main", "-XX:MaxRAM=512g");

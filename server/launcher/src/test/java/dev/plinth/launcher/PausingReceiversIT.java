@@ -47,7 +47,6 @@ import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -59,7 +58,6 @@ import org.junit.jupiter.api.io.TempDir;
  *
  * <p>The seed determines the requests and the pauses, but not how the threads interleave.
  */
-@Tag("gate")
 class PausingReceiversIT {
     private static final long SEED = Long.getLong("plinth.seed", 1);
     private static final int WRITERS = 12;

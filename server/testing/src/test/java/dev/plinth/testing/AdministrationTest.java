@@ -14,11 +14,13 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Members, maintenance, users. */
 @Timeout(value = 60, unit = TimeUnit.SECONDS)
+@Tag("slow")
 class AdministrationTest {
     @Test
     void membersAreListedAndUsed() {

@@ -23,12 +23,14 @@ import java.time.ZoneOffset;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Users and certificates with etcd's Java client. */
 @Timeout(value = 60, unit = TimeUnit.SECONDS)
+@Tag("slow")
 class JetcdSecurityTest {
     @TempDir Path dir;
 

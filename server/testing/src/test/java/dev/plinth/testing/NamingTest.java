@@ -22,6 +22,7 @@ import java.time.Duration;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -29,6 +30,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 /** Services found by name, and copies of keys. */
 @ExtendWith(PlinthExtension.class)
 @Timeout(value = 60, unit = TimeUnit.SECONDS)
+@Tag("slow")
 class NamingTest {
     /** The service that is found is the server itself, whose health anybody may ask for. */
     @Test

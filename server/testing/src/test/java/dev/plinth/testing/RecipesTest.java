@@ -39,6 +39,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.management.JMException;
 import javax.management.ObjectName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -47,6 +48,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 @ExtendWith(PlinthExtension.class)
 @Timeout(value = 60, unit = TimeUnit.SECONDS)
+@Tag("slow")
 class RecipesTest {
     private static final Bytes NAME = Bytes.of("name");
 

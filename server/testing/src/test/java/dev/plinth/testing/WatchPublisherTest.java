@@ -11,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 /** Watches as reactive streams: as much as is asked for, and no word after the end. */
 @ExtendWith(PlinthExtension.class)
 @Timeout(value = 60, unit = TimeUnit.SECONDS)
+@Tag("slow")
 class WatchPublisherTest {
     private static final Bytes KEY = Bytes.of("k");
 

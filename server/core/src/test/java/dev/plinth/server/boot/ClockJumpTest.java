@@ -37,6 +37,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -44,6 +45,7 @@ import org.junit.jupiter.api.io.TempDir;
  * The wall clocks of three members jump by hours in different directions. Leases must still expire
  * on time, no election may happen, and no write may be refused or lost.
  */
+@Tag("slow")
 class ClockJumpTest {
     private static final Duration LIMIT = Duration.ofSeconds(60);
     private static final long HOUR_MILLIS = Duration.ofHours(1).toMillis();

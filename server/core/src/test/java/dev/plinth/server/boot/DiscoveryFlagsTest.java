@@ -32,12 +32,14 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests how long a member waits for a discovery service that does not respond. */
 @Timeout(300)
+@Tag("slow")
 class DiscoveryFlagsTest {
     private static final int PING = 6;
 

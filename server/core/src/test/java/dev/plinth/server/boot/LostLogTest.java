@@ -38,10 +38,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A member whose log has lost its tail continues from its database, if that is allowed. */
+@Tag("slow")
 class LostLogTest {
     private static final Duration LIMIT = Duration.ofMinutes(2);
     private static final int KEYS = 40;

@@ -31,10 +31,12 @@ import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests flags whose effect clients see in a running member. */
+@Tag("slow")
 class RunningFlagsTest {
     private static final Duration LIMIT = Duration.ofMinutes(3);
 

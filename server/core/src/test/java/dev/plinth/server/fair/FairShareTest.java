@@ -5,12 +5,14 @@ import static dev.plinth.server.fair.SimulatedMember.SECOND;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.server.fair.SimulatedMember.Load;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What clients get from a simulated member. {@code -Dplinth.fair.seed} chooses other runs. */
+@Tag("slow")
 final class FairShareTest {
     private static final long SMALL = Costs.ofWrite(4096);
     private static final long LARGE = Costs.ofWrite(400_000);

@@ -45,7 +45,6 @@ class DiskBothWaysIT {
             dataDir -> ServerProcess.plinthStarting(dataDir, "--snapshot-count=50", COMPATIBLE);
 
     @Test
-    @Tag("gate")
     void etcdAndPlinthTakeTurnsOnAPlinthDirectory() throws IOException, InterruptedException {
         backAndForth(PLINTH, ETCD);
     }

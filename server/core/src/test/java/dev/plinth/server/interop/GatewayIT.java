@@ -36,7 +36,6 @@ import java.util.zip.GZIPInputStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -45,7 +44,6 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** Compares the HTTP responses on the client port with those of the real etcd. */
 @Timeout(value = 120, unit = TimeUnit.SECONDS)
-@Tag("gate")
 class GatewayIT {
     private static final String ORIGIN = "http://console.example:8080";
 

@@ -14,7 +14,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -50,7 +49,6 @@ class MixedClusterIT {
     }
 
     @Test
-    @Tag("gate")
     void migratesToPlinthAsVersion35AndBack() throws Exception {
         startThreeOfEtcd();
         try (SteadyWriter writer = new SteadyWriter(members)) {

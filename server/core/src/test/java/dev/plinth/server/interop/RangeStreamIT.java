@@ -27,7 +27,6 @@ import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
@@ -40,7 +39,6 @@ import org.junit.jupiter.api.io.TempDir;
  *
  * <p>{@code -Dplinth.stream.cases=all} sends every combination.
  */
-@Tag("gate")
 @Timeout(3600)
 class RangeStreamIT {
     private static final String CASES =

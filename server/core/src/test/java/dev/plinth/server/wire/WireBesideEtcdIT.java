@@ -10,7 +10,6 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
@@ -20,7 +19,6 @@ import org.junit.jupiter.api.io.TempDir;
  * longer run, set {@code -Dplinth.wire.requests=20000}; for other requests, {@code
  * -Dplinth.wire.seed=N}.
  */
-@Tag("gate")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class WireBesideEtcdIT {
     private static final int REQUESTS = Integer.getInteger("plinth.wire.requests", 200);

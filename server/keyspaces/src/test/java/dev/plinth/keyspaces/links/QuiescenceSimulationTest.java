@@ -18,11 +18,13 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Runs several groups of real stores on simulated links, and lets them quiesce. */
+@Tag("slow")
 class QuiescenceSimulationTest {
     private static final long MILLI = SimulatedLinks.MILLI;
     private static final long SECOND = SimulatedLinks.SECOND;

@@ -14,7 +14,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -47,7 +46,6 @@ class AutopilotIT {
     }
 
     @Test
-    @Tag("gate")
     void clusterPlacesItsLeaderNamesTheHogAndRecoversFromNoSpace() throws InterruptedException {
         for (String name : List.of("m1", "m2", "m3")) {
             members.add(ClusterNode.plinth(name, dir));

@@ -20,12 +20,14 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Objects, requests and memory stay few, and deleting takes nothing that is still needed. */
+@Tag("slow")
 class BackupCostTest {
     private static final int SECONDS = Integer.getInteger("plinth.backup.seconds", 1300);
 

@@ -20,9 +20,11 @@ import java.io.InputStream;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("slow")
 class KeyspaceChangesTest extends OnFakeCluster {
     @Test
     void aCreationSaysHowClientsConnect() {

@@ -24,7 +24,6 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Assumptions;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -91,7 +90,6 @@ class CtlBesideEtcdctlIT {
     }
 
     @Test
-    @Tag("gate")
     void quotedEndpointsAndClosedInputAreTakenAlike() throws Exception {
         String quoted =
                 PATIENT + "ETCDCTL_ENDPOINTS='\"http://%s\",\"%s\"' ".formatted(endpoint, endpoint);
@@ -217,7 +215,6 @@ class CtlBesideEtcdctlIT {
 
     /** The lines are ASCII, since this virtual machine may itself run without UTF-8. */
     @Test
-    @Tag("gate")
     void wordsPasswordsPathsAndUnitsAreUtf8InAnyLocale() throws Exception {
         String root = "ETCDCTL_DIAL_TIMEOUT=60s ETCDCTL_ENDPOINTS=" + endpoint + " LC_ALL=C ";
         String password = "root:$(printf 'gr\\303\\266\\303\\237e') ";

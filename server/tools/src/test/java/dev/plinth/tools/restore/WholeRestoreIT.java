@@ -176,7 +176,6 @@ class WholeRestoreIT {
     }
 
     @Test
-    @Tag("gate")
     void memberRefusesToStartAfterAnOutageAtTheFirstKeyspace() throws Exception {
         try (Site site = new Site(folder, 1)) {
             site.hasWalDirs = true;
@@ -231,7 +230,6 @@ class WholeRestoreIT {
     }
 
     @Test
-    @Tag("gate")
     void oneFileHasAllStores_andASnapshotOfOneSaysWhatItLacks() throws Exception {
         try (Site site = new Site(folder, 1)) {
             site.startAll();

@@ -25,7 +25,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -61,7 +60,6 @@ class CertificatesBesideEtcdIT {
     }
 
     @Test
-    @Tag("gate")
     void membersGiveTheSameVerdicts() throws Exception {
         Map<String, Boolean> expected = verdictsOfMember("etcd", "");
         assertSame(verdictsOfMember("boringssl", ""), expected);

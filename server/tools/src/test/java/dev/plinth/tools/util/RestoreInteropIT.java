@@ -143,7 +143,6 @@ class RestoreInteropIT {
     }
 
     @Test
-    @Tag("gate")
     void logsTheSameAsEtcdutl() throws Exception {
         snapshot(etcd());
         List<Place> places = places(NAMES);
@@ -253,7 +252,6 @@ class RestoreInteropIT {
     }
 
     @Test
-    @Tag("gate")
     void plinthStartsThreeMembersThatEtcdRestored() throws Exception {
         String hash = snapshot(etcd());
         statusIsThatOfEtcdutl(folder.resolve("backup.db"));
@@ -269,7 +267,6 @@ class RestoreInteropIT {
      * must not count it as a key.
      */
     @Test
-    @Tag("gate")
     void statusOfADatabaseWithABumpedRevisionIsThatOfEtcdutl() throws Exception {
         var _ = snapshot(etcd());
         Path data = folder.resolve("bumped");

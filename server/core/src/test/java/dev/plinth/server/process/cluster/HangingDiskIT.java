@@ -28,7 +28,6 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -51,7 +50,6 @@ class HangingDiskIT {
 
     /** Only the log hangs, so the database could get ahead of it. */
     @Test
-    @Tag("gate")
     void memberServesAndReportsAHangingDiskAndLeavesFilesThatStart() throws Exception {
         LoopDisk disk = LoopDisk.mount(dir, "disk");
         disks.add(disk);

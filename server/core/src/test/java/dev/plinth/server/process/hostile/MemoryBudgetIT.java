@@ -220,7 +220,6 @@ class MemoryBudgetIT {
     }
 
     @Test
-    @Tag("gate")
     void listsOfAnySizeAreStreamedInChunks() throws Exception {
         for (int i = 0; i < 2; i++) {
             assertThat(answered(List.of(keys.range(all().build())), MemoryBudgetIT::isWhole))

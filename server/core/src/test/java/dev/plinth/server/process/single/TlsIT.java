@@ -136,7 +136,6 @@ class TlsIT {
     }
 
     @Test
-    @Tag("gate")
     void grpcAndHttpOfBothVersionsShareThePort() throws Exception {
         try (ServerProcess plinth = start(certFlag(), keyFlag())) {
             assertThat(etcdctl(null, "put", "k", "v").succeeded().stdout()).isEqualTo("OK\n");
@@ -365,7 +364,6 @@ class TlsIT {
     }
 
     @Test
-    @Tag("gate")
     void configurationFileRestrictsCommonNamesAndRevokes() throws Exception {
         TestAuthority.Identity good = authority.issue("good", "listed");
         TestAuthority.Identity lost = authority.issue("lost", "listed");
@@ -402,7 +400,6 @@ class TlsIT {
     }
 
     @Test
-    @Tag("gate")
     void certificateIdentifiesTheUser() throws Exception {
         TestAuthority.Identity root = authority.issue("root", "root");
         TestAuthority.Identity alice = authority.issue("alice", "alice");
@@ -444,7 +441,6 @@ class TlsIT {
     }
 
     @Test
-    @Tag("gate")
     void renewedCertificateIsUsedAtOnceAndAHalfRenewedOneNever() throws Exception {
         try (ServerProcess plinth = start(certFlag(), keyFlag())) {
             SSLContext context = context(null);

@@ -72,6 +72,7 @@ public final class CampaignCommand {
                         case "list" -> list(options);
                         case "replay" -> replay(options);
                         case "gate" -> gate(options);
+                        case "failed" -> failed(options);
                         case "continue" -> resume(options);
                         default -> start(options);
                     };
@@ -136,8 +137,16 @@ public final class CampaignCommand {
         options.allow(1, Set.of("--only", "--first", "--threads", "--hang"));
         Progress progress = fresh(options);
         progress.tallies.forEach(tally -> tally.limitTo(tally.simulator.gateSeeds()));
-        addListed(top.resolve(FAILED_SEEDS), simulators, progress);
         return run(progress, top.resolve("target/campaign-gate.state"), options);
+    }
+
+    private boolean failed(Options options) throws IOException, InterruptedException {
+        options.allow(1, Set.of("--only", "--threads", "--hang"));
+        Progress progress =
+                new Progress(chosen(options).stream().map(each -> new Tally(each, 0)).toList());
+        progress.tallies.forEach(tally -> tally.limitTo(0));
+        addListed(top.resolve(FAILED_SEEDS), simulators, progress);
+        return run(progress, top.resolve("target/campaign-failed.state"), options);
     }
 
     /** Adds the seeds of a file whose lines have a simulator's name, a seed and a remark. */
@@ -164,12 +173,14 @@ public final class CampaignCommand {
                 options.text("--first")
                         .map(text -> Options.number("--first", text))
                         .orElseGet(() -> RandomGenerator.getDefault().nextLong(RANDOM_FIRST_MAX));
-        List<Simulator> chosen =
-                options.text("--only")
-                        .map(names -> Options.named(names, simulators))
-                        .orElse(simulators);
         out.println("The first new seed is " + first + ".");
-        return new Progress(chosen.stream().map(each -> new Tally(each, first)).toList());
+        return new Progress(chosen(options).stream().map(each -> new Tally(each, first)).toList());
+    }
+
+    private List<Simulator> chosen(Options options) {
+        return options.text("--only")
+                .map(names -> Options.named(names, simulators))
+                .orElse(simulators);
     }
 
     /** A new limit of either kind replaces both old ones. */

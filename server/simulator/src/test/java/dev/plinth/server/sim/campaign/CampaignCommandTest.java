@@ -151,11 +151,17 @@ class CampaignCommandTest {
     }
 
     @Test
-    void theGateRunsItsNewSeedsAndThoseThatHaveFailed() throws Exception {
+    void theGateRunsItsNewSeeds() throws Exception {
+        assertThat(run(toy(_ -> {}), "gate --first 101")).isZero();
+        assertThat(seeds).containsExactlyInAnyOrder(101L, 102L);
+    }
+
+    @Test
+    void theSeedsThatHaveFailedRunWithoutNewOnes() throws Exception {
         Files.createDirectory(top.resolve(".ci"));
         Files.writeString(top.resolve(CampaignCommand.FAILED_SEEDS), "# remark\n\ntoy 7 a loss\n");
-        assertThat(run(toy(_ -> {}), "gate --first 101")).isZero();
-        assertThat(seeds).containsExactlyInAnyOrder(7L, 101L, 102L);
+        assertThat(run(toy(_ -> {}), "failed")).isZero();
+        assertThat(seeds).containsExactly(7L);
     }
 
     @Test
