@@ -144,12 +144,16 @@ class IdleClientsIT {
                 socket.write(ByteBuffer.wrap(request));
             }
             try {
-                for (int i = 0; i < 300; i++) {
-                    var _ = server.keys().put(PutRequest.newBuilder().setKey(KEY).build());
-                    assertThat(reading.read().getEventsCount()).isOne();
-                }
+                putAndRead(server, reading);
             } catch (StatusRuntimeException | StatusException e) {
-                throw new AssertionError(server.describeLog(), e);
+                if (kind != Kind.KEYSPACE) {
+                    throw new AssertionError(server.describeLog(), e);
+                }
+                // A keyspace that stays over its budget for seconds loses all its connections. So
+                // on a slow machine, this client has to connect again.
+                server.awaitLine("the keyspace holds memory that other stores need");
+                assertThat(server.put()).isTrue();
+                putAndRead(server, watch(server));
             }
             server.checkLoginAndHealth();
             server.checkOutputs();
@@ -157,6 +161,15 @@ class IdleClientsIT {
             for (SocketChannel socket : unread) {
                 socket.close();
             }
+        }
+    }
+
+    private static void putAndRead(
+            SmallServer server, BlockingClientCall<WatchRequest, WatchResponse> watch)
+            throws InterruptedException, StatusException {
+        for (int i = 0; i < 300; i++) {
+            var _ = server.keys().put(PutRequest.newBuilder().setKey(KEY).build());
+            assertThat(watch.read().getEventsCount()).isOne();
         }
     }
 
