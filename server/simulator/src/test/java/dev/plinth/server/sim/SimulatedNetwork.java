@@ -190,7 +190,7 @@ public final class SimulatedNetwork {
     }
 
     /** Sets what runs when a slot has the database of a snapshot, before raft hears of it. */
-    void onSnapshotReceived(IntConsumer action) {
+    public void onSnapshotReceived(IntConsumer action) {
         onSnapshotReceived = action;
     }
 

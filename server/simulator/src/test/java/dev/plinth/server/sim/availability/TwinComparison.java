@@ -50,6 +50,11 @@ final class TwinComparison {
         ELECTION,
         /** Both runs pay for a handover over a slow link, but at different times. */
         HANDOVER_OVER_SLOW_LINK,
+        /**
+         * A leader that hands over drops forwarded writes. A member that then gets a snapshot
+         * cannot tell which, and so repeats none. The runs hand over at different times.
+         */
+        SNAPSHOT_AT_HANDOVER,
         /** Without the feature, the member's queue overflows, and takes only some of the writes. */
         FULL_QUEUE,
         /**
@@ -183,6 +188,11 @@ final class TwinComparison {
         }
         if (overlapsInEitherRun(TwinRun::handovers, call.at(), to)) {
             return Excuse.HANDOVER_OVER_SLOW_LINK;
+        }
+        if (call.kind().isWrite()
+                && overlapsInEitherRun(
+                        run -> run.handoversWithSnapshotTo(call.member()), call.at(), to)) {
+            return Excuse.SNAPSHOT_AT_HANDOVER;
         }
         if (call.kind().isWrite() && overflowsWithoutFeature(call.member(), call.at(), to)) {
             return Excuse.FULL_QUEUE;

@@ -45,6 +45,8 @@ final class TwinRun {
 
     record Interval(long from, long to) {}
 
+    private record SnapshotArrival(int member, long at) {}
+
     private final SimulationOptions options;
     private final TwinSchedule schedule;
     private final Timeline time;
@@ -57,6 +59,8 @@ final class TwinRun {
     private final List<TwinCall> calls = new ArrayList<>();
     private final List<Interval> elections = new ArrayList<>();
     private final List<Interval> handovers = new ArrayList<>();
+    private final List<Long> handoverTimes = new ArrayList<>();
+    private final List<SnapshotArrival> snapshots = new ArrayList<>();
 
     /** When the calls began. The times of calls, faults and elections count from here. */
     private long start;
@@ -78,6 +82,7 @@ final class TwinRun {
         this.lastLeader = members[0];
         this.network = new SimulatedNetwork(time, options, members);
         later[0] = network;
+        network.onSnapshotReceived(member -> snapshots.add(new SnapshotArrival(member, now())));
         this.workload = new Workload(options, history);
         this.client = new SimulatedClient(0, time, options, members, workload, history, false);
     }
@@ -109,6 +114,18 @@ final class TwinRun {
     /** The times around the handovers of a hung leader, while a link is slow. */
     List<Interval> handovers() {
         return handovers;
+    }
+
+    /** The handovers at which this member was so far behind that it got a snapshot. */
+    List<Interval> handoversWithSnapshotTo(int member) {
+        long nanos = 2 * options.heartbeatNanos();
+        return snapshots.stream()
+                .filter(snapshot -> snapshot.member() == member)
+                .filter(snapshot ->
+                        handoverTimes.stream()
+                                .anyMatch(at -> Math.abs(at - snapshot.at()) <= nanos))
+                .map(snapshot -> new Interval(snapshot.at() - nanos, snapshot.at()))
+                .toList();
     }
 
     /** The times between the failure of a leader, and its return or the next one's election. */
@@ -173,8 +190,10 @@ final class TwinRun {
     }
 
     private void callAll(SimulatedMember member, Operation grant) {
-        noteInterruptedHandover();
-        noteHandover();
+        boolean hadLeader = hasLeader;
+        hasLeader = Arrays.stream(members).anyMatch(SimulatedMember::isLeader);
+        noteInterruptedHandover(hadLeader);
+        noteHandover(hadLeader);
         for (Kind kind : Kind.values()) {
             if (kind != Kind.LARGE_WRITE) {
                 call(member, kind, grant);
@@ -249,7 +268,7 @@ final class TwinRun {
      * the new leader may probe again and again: as in etcd, a follower drops an append that starts
      * before the commit index of a heartbeat that has overtaken it.
      */
-    private void noteHandover() {
+    private void noteHandover(boolean hadLeader) {
         for (SimulatedMember member : members) {
             if (member.isLeader() && !lastLeader.isLeader()) {
                 long nanos = schedule.slowestLinkNanos(now());
@@ -259,15 +278,16 @@ final class TwinRun {
                                     now() - TRIPS_OF_HANDOVER * nanos,
                                     schedule.linksRepairedAfter(now()) + nanos));
                 }
+                if (hadLeader) {
+                    handoverTimes.add(now());
+                }
                 lastLeader = member;
             }
         }
     }
 
     /** A fault that begins during a handover can stop its election, whenever a run hands over. */
-    private void noteInterruptedHandover() {
-        boolean hadLeader = hasLeader;
-        hasLeader = Arrays.stream(members).anyMatch(SimulatedMember::isLeader);
+    private void noteInterruptedHandover(boolean hadLeader) {
         long nanos = 2 * options.heartbeatNanos();
         if (hadLeader
                 && !hasLeader
