@@ -41,6 +41,9 @@ final class ClientPort {
     /** The unread responses of a connection may take such a part of the budget, as in 256 MiB. */
     private static final int UNREAD_BUDGET_PARTS = 3;
 
+    /** A member ends a shortage at the third check, one a second, that finds no waiting watch. */
+    private static final long SHORTAGE_END_NANOS = TimeUnit.SECONDS.toNanos(4);
+
     /** The other end of a connection, and what has arrived from it. */
     record Connection(ClientPort port, Client client, AtomicLong receivedBytes) {}
 
@@ -54,6 +57,7 @@ final class ClientPort {
     private final MethodTable methods;
     private final List<Client> clients = new ArrayList<>();
     private final Set<SimulatedCall> calls = new LinkedHashSet<>();
+    private long shortageMayLastUntil;
 
     /** Call this while the member starts. */
     ClientPort(SimulatedMember member, Timeline time, RandomGenerator random) {
@@ -137,6 +141,15 @@ final class ClientPort {
 
     List<SimulatedCall> openCalls() {
         return List.copyOf(calls);
+    }
+
+    /** Notes that a watch no longer waits: it has got a message, or its client has left. */
+    void watchStoppedWaiting() {
+        shortageMayLastUntil = time.now() + SHORTAGE_END_NANOS;
+    }
+
+    boolean mayHaveShortageOfEvents() {
+        return time.now() < shortageMayLastUntil;
     }
 
     boolean hasCallsThatWaitForMemory() {

@@ -274,6 +274,9 @@ final class SimulatedCall extends Call {
         if (decodes) {
             pairs += request.counter().pairsIn(kept.toByteArray());
         }
+        if (isWatch()) {
+            port.watchStoppedWaiting();
+        }
     }
 
     @Override
@@ -354,7 +357,7 @@ final class SimulatedCall extends Call {
         if (!hasPaused) {
             throw new Violation("eviction", this + " was ended although its client reads");
         }
-        if (!port.hasCallsThatWaitForMemory()) {
+        if (!port.hasCallsThatWaitForMemory() && !(isWatch() && port.mayHaveShortageOfEvents())) {
             throw new Violation("eviction", this + " was ended although nobody needs its memory");
         }
         isEvicted = true;
@@ -372,6 +375,9 @@ final class SimulatedCall extends Call {
     private void finish(Status status) {
         end = status;
         isOver = true;
+        if (!isEvicted && waitsForEvents()) {
+            port.watchStoppedWaiting();
+        }
         port.closed(this);
         port.time.tell(() ->
                 "%s ends with %s after %d bytes%s"

@@ -139,11 +139,15 @@ final class StepCheck {
     private List<SimulatedPod> standIns(
             SimulatedPod by, List<ClusterMember> voters, boolean needsKeys) {
         // A member that lacks entries is in no quorum, so nothing is lost if it goes.
-        boolean isInQuorum = by.slot.record().isDurable(world.committed.last());
+        return standIns(by, voters, needsKeys, by.slot.record().isDurable(world.committed.last()));
+    }
+
+    private List<SimulatedPod> standIns(
+            SimulatedPod by, List<ClusterMember> voters, boolean needsKeys, boolean needsDisks) {
         return able(
                 by,
                 voters.stream()
-                        .filter(voter -> !(isInQuorum && seen(by, voter).isHung()))
+                        .filter(voter -> !(needsDisks && seen(by, voter).isHung()))
                         .filter(voter ->
                                 !(needsKeys && world.wrongKeys.isKnownWrong(by, voter.id())))
                         .toList(),
@@ -246,7 +250,13 @@ final class StepCheck {
         // A member that is cut off cannot know of the last change, so one voter more or less is
         // fine.
         boolean isUpToDate = pod.slot.up().view().confState().equals(world.cluster().confState());
-        if (isUpToDate && 2 * standIns(pod, others, needsKeys).size() <= votersExcept(0).size()) {
+        int voters = votersExcept(0).size();
+        // A learner is in no quorum either, so its absence needs nobody's disk.
+        List<SimulatedPod> able =
+                others.size() == voters
+                        ? standIns(pod, others, needsKeys, /* needsDisks= */ false)
+                        : standIns(pod, others, needsKeys);
+        if (isUpToDate && 2 * able.size() <= voters) {
             violated(
                     "quorum", pod.name + " " + verb + " although the others are no sound majority");
         }
