@@ -308,7 +308,7 @@ public enum PlantedBug {
 
     /** A follower cuts the tail of its old log in memory, although it has installed a snapshot. */
     OLD_LOG_TRIMMED_AFTER_SNAPSHOT(
-            in(LogTruncator.class, "trim", readAs("lastRestoreIndex", 0)),
+            in(LogTruncator.class, "trim", trimmingAtRestoredIndex()),
             in(LogTruncator.class, "dropUnneeded", returningAtRestoredIndex())),
 
     /** A member accepts entries however many bytes of them it has not applied yet. */
@@ -584,6 +584,24 @@ public enum PlantedBug {
 
     private static CodeTransform withSecondLongHalved() {
         return atStart(code -> code.lload(3).iconst_1().lshr().lstore(3));
+    }
+
+    /** Skips both guards of {@code trim}, because either of them prevents the crash. */
+    private static CodeTransform trimmingAtRestoredIndex() {
+        ClassDesc owner = ClassDesc.of(LogTruncator.class.getName());
+        MethodTypeDesc twoIndexes = MethodTypeDesc.ofDescriptor("(JJ)V");
+        return atStart(code ->
+                code.aload(0)
+                        .getfield(owner, "lastRestoreIndex", ConstantDescs.CD_long)
+                        .lload(1)
+                        .lcmp()
+                        .ifThen(
+                                Opcode.IFEQ,
+                                then ->
+                                        then.aload(0)
+                                                .lload(1)
+                                                .lload(3)
+                                                .invokevirtual(owner, "trimStored", twoIndexes)));
     }
 
     private static CodeTransform returningAtRestoredIndex() {
