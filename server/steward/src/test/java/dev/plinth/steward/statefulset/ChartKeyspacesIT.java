@@ -33,7 +33,7 @@ class ChartKeyspacesIT {
             """
             tls: {client: {enabled: true, requireCertificate: true}, certManager: {enabled: true}}
             auth: {rootPassword: secret}
-            keyspaceJob: {timeoutSeconds: 1}
+            keyspaceJob: {timeoutSeconds: 120}
             """;
 
     /** It needs quotes in the shell and in a flag's list. */
@@ -177,7 +177,8 @@ class ChartKeyspacesIT {
                               - {name: clash, port: %s}
                               - {name: shop, serverNames: [shop.db.example], clientNames: [admin]}
                             """;
-            CommandRun failed = runJob(render(later.formatted(ownPort), "replicaCount=1"), port);
+            String oneAttempt = "replicaCount=1,keyspaceJob.timeoutSeconds=1";
+            CommandRun failed = runJob(render(later.formatted(ownPort), oneAttempt), port);
             assertThat(failed.exitCode()).isEqualTo(1);
             assertThat(failed.stderr())
                     .contains("belongs to \"events\"", "not as the values say: clash\n");
