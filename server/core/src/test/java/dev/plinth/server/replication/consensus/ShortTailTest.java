@@ -77,14 +77,7 @@ final class ShortTailTest {
     @Test
     void leaderSkipsADivergentTailWithoutReadingIt() {
         OneMember former = cluster.at(leader);
-        long agreed = former.log.durableIndex();
-        cluster.stop(leader);
-        for (int i = 0; i < 20; i++) {
-            former.propose();
-        }
-        former.settle();
-        cluster.wire.clear();
-        cluster.pass(30 * OneMember.TICK_NANOS);
+        long agreed = deposeLeaderWithTail(20);
 
         int third = (leader + 2) % 3;
         handOver(third);
@@ -105,14 +98,7 @@ final class ShortTailTest {
     @Test
     void divergentTailDoesNotCountAsStoredWhileASnapshotWaitsForTheDisk() {
         OneMember former = cluster.at(leader);
-        long agreed = former.log.durableIndex();
-        cluster.stop(leader);
-        for (int i = 0; i < 5; i++) {
-            former.propose();
-        }
-        former.settle();
-        cluster.wire.clear();
-        cluster.pass(30 * OneMember.TICK_NANOS);
+        long agreed = deposeLeaderWithTail(5);
         int third = (leader + 2) % 3;
         handOver(third);
         write(third, 8, (int) OneMember.CATCH_UP_BYTES / 4);
@@ -128,6 +114,20 @@ final class ShortTailTest {
         assertThat(former.log.snapshots()).hasSize(1);
         assertThat(former.consensus.member().storedIndex())
                 .isEqualTo(cluster.at(third).log.durableIndex());
+    }
+
+    /** Pauses the leader with entries that nobody else gets. Returns the index before those. */
+    private long deposeLeaderWithTail(int entries) {
+        OneMember former = cluster.at(leader);
+        long agreed = former.log.durableIndex();
+        cluster.stop(leader);
+        for (int i = 0; i < entries; i++) {
+            former.propose();
+        }
+        former.settle();
+        cluster.wire.clear();
+        cluster.pass(30 * OneMember.TICK_NANOS);
+        return agreed;
     }
 
     private void handOver(int place) {
