@@ -6,11 +6,14 @@
 # LAST_RELEASE: the launcher of that release. Leaves the measured ratios in target/speed.tsv.
 #
 # Puts, events and pages each have a load of their own at a single member, so that other work does not hide their cost.
+#
+# The unmeasured load must last until the optimizing compilers have done most of their work, or their CPU time would
+# count for the calls. Three members and the client on two slow cores leave them little time, so that takes over a minute.
 guard_speed() {
   mkdir -p target
   {
     measure_speed "$1" --members 1 --warm-up-seconds 20 --case writes,events,pages,gets,one-client &&
-      measure_speed "$1" --members 3 --warm-up-seconds 40 --case updates,light,large
+      measure_speed "$1" --members 3 --warm-up-seconds 90 --case updates,light,large
   } 3>target/speed-all.tsv && judge_speed .ci/speed.tsv target/speed-all.tsv target/speed.tsv
 }
 
