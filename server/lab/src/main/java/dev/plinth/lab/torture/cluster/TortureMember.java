@@ -24,6 +24,8 @@ import org.jspecify.annotations.Nullable;
  * {@link #faultLock}, so there is one fault at a time.
  */
 public final class TortureMember extends MemberProcess implements AutoCloseable {
+    private static final int EXIT_KILLED = 128 + 9;
+
     static final int LOG_LINES = 15;
 
     /** A limit of writes per second that no disk reaches, so it stands for no limit. */
@@ -334,8 +336,14 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
             // left.
             boolean hasHandedOver =
                     mayHaveHandedOver && ended.exitValue() == 0 && hasLogged("hand-over: complete");
+            // The round killed the process just after it had refused its successor.
+            boolean wasKilledAfterRefusal =
+                    mayHaveHandedOver
+                            && ended.exitValue() == EXIT_KILLED
+                            && hasLogged("take-over: refused");
             if (isOutOfSpace
                     || hasHandedOver
+                    || wasKilledAfterRefusal
                     || CANNOT_JOIN_YET.stream().anyMatch(this::hasLogged)) {
                 try {
                     startAgain();

@@ -177,7 +177,7 @@ public final class FaultRunner {
         if (fault.kind() == Fault.Kind.KILLED_TAKE_OVER) {
             description += takeOverKillOf(fault).describe();
         }
-        progress.accept(String.format(Locale.ROOT, "%7.1f s  %s", begin / 1e9, description));
+        report(begin, description);
         int faultId = faultLog.recordBegin(victim.name(), description, fault.kind(), begin);
         try {
             injectAndUndo(fault, victim, () -> faultLog.recordUndone(faultId, clock.getAsLong()));
@@ -243,8 +243,7 @@ public final class FaultRunner {
                 awaitServing(victim);
             }
             case TAKE_OVER, KILLED_TAKE_OVER -> {
-                victim.takeOver(
-                        fault.kind() == Fault.Kind.TAKE_OVER ? null : takeOverKillOf(fault));
+                takeOver(fault, victim);
                 onUndone.run();
                 awaitServing(victim);
             }
@@ -311,6 +310,27 @@ public final class FaultRunner {
                 }
             }
         }
+    }
+
+    /** Accepts a refusal that another fault explains. The old process must then go on serving. */
+    private void takeOver(Fault fault, TortureMember victim)
+            throws IOException, InterruptedException {
+        long begin = clock.getAsLong();
+        try {
+            victim.takeOver(fault.kind() == Fault.Kind.TAKE_OVER ? null : takeOverKillOf(fault));
+        } catch (IOException e) {
+            FaultLog.Disturbance cause =
+                    TakeOverRefusals.findCause(
+                                    victim.name(), victim::hasLogged, begin, faultLog.all())
+                            .orElseThrow(() -> e);
+            report(
+                    clock.getAsLong(),
+                    victim.name() + " refused its take-over because of " + cause.kind().cliName());
+        }
+    }
+
+    private void report(long nanos, String event) {
+        progress.accept(String.format(Locale.ROOT, "%7.1f s  %s", nanos / 1e9, event));
     }
 
     /**

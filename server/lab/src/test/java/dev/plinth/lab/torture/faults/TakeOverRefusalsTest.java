@@ -1,0 +1,45 @@
+package dev.plinth.lab.torture.faults;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.plinth.lab.torture.faults.FaultLog.Disturbance;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** The take-over of m1 begins 30 s into the round. */
+final class TakeOverRefusalsTest {
+    private static final String BACKUP =
+            "take-over: refused --backup-url: cannot write to b: b is not a directory";
+    private static final String DISK =
+            "take-over: refused the member's disk stalls; try again when it has caught up";
+
+    private static boolean explains(String log, Fault.Kind kind, String victim, int endSeconds) {
+        long end = Duration.ofSeconds(endSeconds).toNanos();
+        Disturbance fault = new Disturbance(victim, kind.cliName(), kind, 0, end, end);
+        long begin = Duration.ofSeconds(30).toNanos();
+        return TakeOverRefusals.findCause("m1", log::contains, begin, List.of(fault)).isPresent();
+    }
+
+    @Test
+    void anOutageOfTheBackupExplainsARefusalWhileItLasts() {
+        assertThat(explains(BACKUP, Fault.Kind.BACKUP_OUTAGE, "m2", 31)).isTrue();
+        assertThat(explains(BACKUP, Fault.Kind.BACKUP_OUTAGE, "m2", 29)).isFalse();
+    }
+
+    @Test
+    void theMembersOwnFrozenDiskExplainsARefusalUntilItHasCaughtUp() {
+        assertThat(explains(DISK, Fault.Kind.STUTTERING_DISK, "m1", 31)).isTrue();
+        assertThat(explains(DISK, Fault.Kind.HUNG_DISK, "m1", 29)).isTrue();
+        assertThat(explains(DISK, Fault.Kind.HUNG_DISK, "m1", 10)).isFalse();
+        assertThat(explains(DISK, Fault.Kind.STUTTERING_DISK, "m2", 31)).isFalse();
+    }
+
+    @Test
+    void aFaultExplainsNoOtherFailure() {
+        assertThat(explains(DISK, Fault.Kind.BACKUP_OUTAGE, "m1", 31)).isFalse();
+        assertThat(explains(BACKUP, Fault.Kind.STUTTERING_DISK, "m1", 31)).isFalse();
+        String failed = BACKUP.replace("refused", "failed");
+        assertThat(explains(failed, Fault.Kind.BACKUP_OUTAGE, "m1", 31)).isFalse();
+    }
+}
