@@ -59,13 +59,13 @@ record TakeOverRun(TortureMember member, Process oldProcess, Process newProcess)
         }
         // Wait until the new process has finished, because it would refuse another take-over before
         // that. If the old process was killed, the new one may instead log that it has found no
-        // process to replace.
+        // process to replace, or that it goes on although it serves less than the old one did.
         await(
                 "finish",
                 newProcess,
                 () ->
                         hasNewProcessLogged("complete")
-                                || (kill != null && hasNewProcessLogged("no process")));
+                                || (kill != null && hasNewProcessGoneOnAlone()));
         await("make the old one end", newProcess, () -> !oldProcess.isAlive());
         if (kill == null && oldProcess.exitValue() != 0) {
             throw failure("the old process has ended with exit code " + oldProcess.exitValue());
@@ -81,6 +81,11 @@ record TakeOverRun(TortureMember member, Process oldProcess, Process newProcess)
         return !member.hasLogged("hand-over: preparing")
                 || Stream.of("abandoned", "the new process has failed", "complete")
                         .anyMatch(outcome -> member.hasLogged("hand-over: " + outcome));
+    }
+
+    private boolean hasNewProcessGoneOnAlone() {
+        return hasNewProcessLogged("no process")
+                || hasNewProcessLogged("failed, and the old process has ended");
     }
 
     private boolean hasNewProcessLogged(String step) {

@@ -319,13 +319,12 @@ public final class FaultRunner {
         try {
             victim.takeOver(fault.kind() == Fault.Kind.TAKE_OVER ? null : takeOverKillOf(fault));
         } catch (IOException e) {
+            long end = clock.getAsLong();
             FaultLog.Disturbance cause =
                     TakeOverRefusals.findCause(
-                                    victim.name(), victim::hasLogged, begin, faultLog.all())
+                                    victim.name(), victim::hasLogged, begin, end, faultLog.all())
                             .orElseThrow(() -> e);
-            report(
-                    clock.getAsLong(),
-                    victim.name() + " refused its take-over because of " + cause.kind().cliName());
+            report(end, victim + " refused its take-over because of " + cause.kind().cliName());
         }
     }
 

@@ -6,8 +6,11 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
 
-/** Decides whether a member was right to refuse a take-over, because of another injected fault. */
-final class TakeOverRefusals {
+/**
+ * Decides whether a member was right to refuse a take-over or to give it up, because of another
+ * injected fault.
+ */
+public final class TakeOverRefusals {
     /** A disk counts as stalled until it has caught up, which takes a while after it has thawed. */
     private static final long CATCH_UP_NANOS = Duration.ofSeconds(10).toNanos();
 
@@ -17,21 +20,32 @@ final class TakeOverRefusals {
      * Returns the fault that explains the refusal. There is none if the take-over has failed in
      * another way, or if the member names a trouble that no fault has caused.
      *
-     * @param hasLogged whether the member has logged a text since the take-over began
+     * @param hasLogged whether the member has logged a text during the take-over
      * @param begin when the take-over began, on the round's clock
-     * @param faults the faults that have begun so far
+     * @param end when it ended
      */
-    static Optional<Disturbance> findCause(
-            String member, Predicate<String> hasLogged, long begin, List<Disturbance> faults) {
-        if (!hasLogged.test("take-over: refused")) {
-            return Optional.empty();
-        }
-        boolean namesBackup = hasLogged.test("--backup-url: cannot write to");
-        boolean namesDisk = hasLogged.test("disk stalls; try again");
+    public static Optional<Disturbance> findCause(
+            String member,
+            Predicate<String> hasLogged,
+            long begin,
+            long end,
+            List<Disturbance> faults) {
+        boolean isRefused = hasLogged.test("take-over: refused");
+        boolean namesBackup = isRefused && hasLogged.test("--backup-url: cannot write to");
+        boolean namesDisk = isRefused && hasLogged.test("disk stalls; try again");
+        // The proxy of a member that is down accepts connections and closes them. To the new
+        // process, that looks like a failed handshake.
+        boolean namesPeers = isRefused && hasLogged.test("cannot talk to a majority");
+        boolean namesQuorum =
+                hasLogged.test("take-over: failed")
+                        && hasLogged.test("the old process had a quorum");
         return faults.stream()
+                .filter(fault -> fault.begin() <= end)
                 .filter(fault ->
                         (namesBackup && stopsBackup(fault, begin))
-                                || (namesDisk && stallsDisk(fault, member, begin)))
+                                || ((namesDisk || namesQuorum) && stallsDisk(fault, member, begin))
+                                || ((namesPeers || namesQuorum) && hitsPeer(fault, member, begin))
+                                || (namesQuorum && slowsLinks(fault, begin)))
                 .findFirst();
     }
 
@@ -43,5 +57,13 @@ final class TakeOverRefusals {
         return fault.kind().freezesDisk()
                 && fault.member().equals(member)
                 && fault.end() >= since - CATCH_UP_NANOS;
+    }
+
+    private static boolean hitsPeer(Disturbance fault, String member, long since) {
+        return fault.kind().isExclusive() && !fault.member().equals(member) && fault.end() >= since;
+    }
+
+    private static boolean slowsLinks(Disturbance fault, long since) {
+        return fault.kind().slowsLinks() && fault.end() >= since;
     }
 }

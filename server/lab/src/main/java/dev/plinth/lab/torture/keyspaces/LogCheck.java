@@ -2,6 +2,7 @@ package dev.plinth.lab.torture.keyspaces;
 
 import dev.plinth.lab.torture.faults.Fault;
 import dev.plinth.lab.torture.faults.FaultLog.Disturbance;
+import dev.plinth.lab.torture.faults.TakeOverRefusals;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.OffsetDateTime;
@@ -35,7 +36,7 @@ record LogCheck(Instant start, List<Disturbance> disturbances) {
     private static final Set<Fault.Kind> HARMFUL =
             Set.of(Fault.Kind.FULL_DISK, Fault.Kind.DAMAGE, Fault.Kind.REPLACE);
 
-    /** For how long after one of the {@link #HARMFUL} faults the member may still log errors. */
+    /** For how long after a fault the member may still log errors because of it. */
     private static final long GRACE_NANOS = Duration.ofSeconds(30).toNanos();
 
     boolean isUnexpected(String member, String line) {
@@ -51,7 +52,20 @@ record LogCheck(Instant start, List<Disturbance> disturbances) {
         Instant time = OffsetDateTime.parse(error.group(1) + error.group(2) + minutes).toInstant();
         long nanos = Duration.between(start, time).toNanos();
         return disturbances.stream()
-                .filter(each -> each.member().equals(member) && HARMFUL.contains(each.kind()))
-                .noneMatch(each -> each.begin() <= nanos && nanos - GRACE_NANOS <= each.end());
+                .filter(each -> each.member().equals(member))
+                .filter(each -> each.begin() <= nanos && nanos - GRACE_NANOS <= each.end())
+                .noneMatch(each -> HARMFUL.contains(each.kind()) || isRightRefusal(each, line));
+    }
+
+    /** Whether the fault is a take-over, and the line refuses it because of another fault. */
+    private boolean isRightRefusal(Disturbance fault, String line) {
+        return fault.kind().takesOver()
+                && TakeOverRefusals.findCause(
+                                fault.member(),
+                                line::contains,
+                                fault.begin(),
+                                fault.end(),
+                                disturbances)
+                        .isPresent();
     }
 }

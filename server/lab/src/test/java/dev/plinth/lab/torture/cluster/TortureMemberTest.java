@@ -1,6 +1,7 @@
 package dev.plinth.lab.torture.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import dev.plinth.server.harness.LoopbackPorts;
 import java.io.IOException;
@@ -17,12 +18,16 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * A member that exits on its own. Its program is a shell that waits until the test opens a pipe,
- * complains about a full disk, prints a long stack trace as etcd does, and exits.
+ * complains about a full disk, prints a long stack trace as etcd does, and exits. It refuses every
+ * take-over.
  */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class TortureMemberTest {
     private static final String SCRIPT =
-            "cat \"$0\"; echo no space left on device; seq 100; : >\"$0.done\"; exit 1";
+            """
+            case "$*" in *--take-over*) echo take-over: refused; exit 1 ;; esac
+            read line <"$0"; echo no space left on device; seq 100; : >"$0.done"; exit 1
+            """;
 
     @TempDir private Path folder = Path.of("");
 
@@ -74,6 +79,16 @@ class TortureMemberTest {
         member.recoverFromFullDisk();
         letProcessExit();
         // Only a second process can open the pipe now. Its disk has never been full.
+        letProcessExit();
+        assertThat(death.join()).contains("exit code 1", "100");
+    }
+
+    @Test
+    void isRestartedIfItIsKilledJustAfterARefusal() throws IOException {
+        assertThatIOException().isThrownBy(() -> member.takeOver(null));
+        ProcessHandle old = ProcessHandle.of(member.pid()).orElseThrow();
+        assertThat(old.destroyForcibly()).isTrue();
+        var _ = old.onExit().join();
         letProcessExit();
         assertThat(death.join()).contains("exit code 1", "100");
     }

@@ -13,12 +13,17 @@ final class TakeOverRefusalsTest {
             "take-over: refused --backup-url: cannot write to b: b is not a directory";
     private static final String DISK =
             "take-over: refused the member's disk stalls; try again when it has caught up";
+    private static final String PEERS =
+            "take-over: refused the member cannot talk to a majority of the voters";
+    private static final String QUORUM =
+            "take-over: failed; the old process had a quorum, but this one has no leader";
 
     private static boolean explains(String log, Fault.Kind kind, String victim, int endSeconds) {
         long end = Duration.ofSeconds(endSeconds).toNanos();
         Disturbance fault = new Disturbance(victim, kind.cliName(), kind, 0, end, end);
         long begin = Duration.ofSeconds(30).toNanos();
-        return TakeOverRefusals.findCause("m1", log::contains, begin, List.of(fault)).isPresent();
+        return TakeOverRefusals.findCause("m1", log::contains, begin, begin + 1, List.of(fault))
+                .isPresent();
     }
 
     @Test
@@ -33,6 +38,30 @@ final class TakeOverRefusalsTest {
         assertThat(explains(DISK, Fault.Kind.HUNG_DISK, "m1", 29)).isTrue();
         assertThat(explains(DISK, Fault.Kind.HUNG_DISK, "m1", 10)).isFalse();
         assertThat(explains(DISK, Fault.Kind.STUTTERING_DISK, "m2", 31)).isFalse();
+    }
+
+    @Test
+    void aPeerThatIsDownExplainsThatNoMajorityAnswers() {
+        assertThat(explains(PEERS, Fault.Kind.KILL, "m2", 31)).isTrue();
+        assertThat(explains(PEERS, Fault.Kind.KILL, "m2", 29)).isFalse();
+        assertThat(explains(PEERS, Fault.Kind.TAKE_OVER, "m1", 31)).isFalse();
+        assertThat(explains(PEERS, Fault.Kind.SLOW_LINK, "m2", 31)).isFalse();
+    }
+
+    @Test
+    void aFaultThatCanCostTheQuorumExplainsThatTheNewProcessHasNone() {
+        assertThat(explains(QUORUM, Fault.Kind.PARTITION, "m2", 31)).isTrue();
+        assertThat(explains(QUORUM, Fault.Kind.SLOW_LINK, "m1", 31)).isTrue();
+        assertThat(explains(QUORUM, Fault.Kind.STUTTERING_DISK, "m1", 31)).isTrue();
+        assertThat(explains(QUORUM, Fault.Kind.SLOW_LINK, "m1", 29)).isFalse();
+        assertThat(explains(QUORUM, Fault.Kind.BACKUP_OUTAGE, "m2", 31)).isFalse();
+    }
+
+    @Test
+    void aLaterFaultExplainsNothing() {
+        Disturbance kill = new Disturbance("m2", "kill", Fault.Kind.KILL, 3, 4, 4);
+        assertThat(TakeOverRefusals.findCause("m1", PEERS::contains, 1, 2, List.of(kill)))
+                .isEmpty();
     }
 
     @Test

@@ -122,6 +122,21 @@ class KeyspaceChecksTest {
     }
 
     @Test
+    void aRefusedTakeOverIsExpectedOnlyIfAnotherFaultExplainsIt() {
+        Instant start = Instant.parse("2026-01-02T10:00:00Z");
+        long end = Duration.ofSeconds(5).toNanos();
+        Disturbance takeOver = new Disturbance("m1", "", Fault.Kind.TAKE_OVER, 0, end, end);
+        Disturbance outage = new Disturbance("m2", "", Fault.Kind.BACKUP_OUTAGE, 0, end, end);
+        String refusal =
+                line("fatal", "10:00:01Z", "take-over: refused --backup-url: cannot write to b");
+        LogCheck both = new LogCheck(start, List.of(takeOver, outage));
+        assertThat(both.isUnexpected("m1", refusal)).isFalse();
+        assertThat(both.isUnexpected("m2", refusal)).isTrue();
+        assertThat(both.isUnexpected("m1", line("fatal", "10:00:01Z", "agent failed"))).isTrue();
+        assertThat(new LogCheck(start, List.of(takeOver)).isUnexpected("m1", refusal)).isTrue();
+    }
+
+    @Test
     void findsLeaks() {
         List<String> own = List.of("/m1/keyspaces/shop.a/member/snap/db");
         List<String> many = Collections.nCopies(10_000, "x");
