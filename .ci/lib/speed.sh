@@ -8,12 +8,12 @@
 # Puts, events and pages each have a load of their own at a single member, so that other work does not hide their cost.
 #
 # The unmeasured load must last until the optimizing compilers have done most of their work, or their CPU time would
-# count for the calls. Three members and the client on two slow cores leave them little time, so that takes over a minute.
+# count for the calls. On two slow cores, that takes a sole member up to a minute, and three members twice as long.
 guard_speed() {
   mkdir -p target
   {
-    measure_speed "$1" --members 1 --warm-up-seconds 20 --case writes,events,pages,gets,one-client &&
-      measure_speed "$1" --members 3 --warm-up-seconds 90 --case updates,light,large
+    measure_speed "$1" --members 1 --warm-up-seconds 60 --case writes,events,pages,gets,one-client &&
+      measure_speed "$1" --members 3 --warm-up-seconds 120 --case updates,light,large
   } 3>target/speed-all.tsv && judge_speed .ci/speed.tsv target/speed-all.tsv target/speed.tsv
 }
 
