@@ -94,7 +94,8 @@ class MemberReplicasTest {
         TestHost host = host("a");
         Watched first = found(host, SHOP);
         Watched second = join(host("b"), SHOP, 2, first);
-        // A replica ignores a transfer until it has applied its own promotion.
+        // Raft ignores a transfer until both replicas have applied the promotion.
+        first.put("k", "before");
         second.put("k", "before");
         first.replica()
                 .opened()
