@@ -373,11 +373,12 @@ final class SimulatedCall extends Call {
     }
 
     private void finish(Status status) {
-        end = status;
-        isOver = true;
+        // A call that has an end is never ready, so ask first.
         if (!isEvicted && waitsForEvents()) {
             port.watchStoppedWaiting();
         }
+        end = status;
+        isOver = true;
         port.closed(this);
         port.time.tell(() ->
                 "%s ends with %s after %d bytes%s"

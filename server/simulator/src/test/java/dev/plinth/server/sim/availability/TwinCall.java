@@ -60,8 +60,8 @@ final class TwinCall {
     }
 
     /**
-     * Whether the member had a hung disk at the first attempt, did not hide that, and had applied
-     * less than the first leader.
+     * Whether the member had a hung disk at the first attempt, and had applied less than the first
+     * leader.
      */
     boolean waitsForOwnDisk() {
         return waitsForOwnDisk;

@@ -62,13 +62,14 @@ final class TwinComparison {
          * before the timeout that ends this one.
          */
         NOT_SERVED,
-        /** See {@link #waitsForOwnDisk}. Only with {@code --hide-slow-disk=false}. */
+        /** See {@link #waitsForOwnDisk}. Only if both runs treat a slow disk alike. */
         OWN_DISK
     }
 
     private final TwinSchedule schedule;
     private final long heartbeat;
     private final long timeoutNanos;
+    private final boolean treatSlowDiskAlike;
     private final TwinRun without;
     private final TwinRun with;
     private final Map<Excuse, Difference> excused = new EnumMap<>(Excuse.class);
@@ -76,8 +77,13 @@ final class TwinComparison {
     private int compared;
 
     private TwinComparison(
-            TwinSchedule schedule, SimulationOptions options, TwinRun without, TwinRun with) {
+            TwinSchedule schedule,
+            SimulationOptions options,
+            boolean treatSlowDiskAlike,
+            TwinRun without,
+            TwinRun with) {
         this.schedule = schedule;
+        this.treatSlowDiskAlike = treatSlowDiskAlike;
         this.heartbeat = options.heartbeatNanos();
         this.timeoutNanos = 5 * SimulationOptions.SECOND + 2 * options.electionNanos();
         this.without = without;
@@ -98,6 +104,7 @@ final class TwinComparison {
                 new TwinComparison(
                         schedule,
                         with,
+                        without.hideSlowDisk() == with.hideSlowDisk(),
                         new TwinRun(without, schedule, labelled("without", trace)),
                         new TwinRun(with, schedule, labelled("with", trace)));
         comparison.without.run();
@@ -219,12 +226,14 @@ final class TwinComparison {
     }
 
     /**
-     * A member that does not hide its hung disk serves reads and writes only until the leader
-     * commits an entry that the member has not stored. The two runs split a burst into different
-     * batches, so on a slow link that commit can come much sooner in one of them.
+     * During a burst, a member with a hung disk serves reads and writes only until the leader
+     * commits an entry that the member has not stored. Hiding the disk does not help, because no
+     * heartbeat commits that entry, and the append that does so waits behind the burst. The two
+     * runs split a burst into different batches, so that commit can come much sooner in one.
      */
     private boolean waitsForOwnDisk(TwinCall call, long until) {
-        return !call.kind().isRenewal()
+        return treatSlowDiskAlike
+                && !call.kind().isRenewal()
                 && with.calls().stream()
                         .filter(other -> other.member() == call.member() && other.waitsForOwnDisk())
                         .anyMatch(other -> other.at() >= call.at() && other.at() <= until);

@@ -232,7 +232,6 @@ final class TwinRun {
     private boolean waitsForOwnDisk(SimulatedMember member) {
         return member.isUp()
                 && member.stalls().isDiskHung()
-                && !member.config().raft().hidesSlowDisk()
                 && members[0].isUp()
                 && member.up().store().currentRevision()
                         < members[0].up().store().currentRevision();

@@ -108,6 +108,18 @@ final class BackupLedger implements BackupReplay.Observer {
         return histories;
     }
 
+    /** Whether the main store has had a revision in its last history, and in an earlier one. */
+    boolean hasHadTwice(Cluster cluster, long revision) {
+        List<Report> all = reportsOf(cluster, Catalog.MAIN);
+        String last = all.getLast().history;
+        return all.stream()
+                        .anyMatch(each ->
+                                each.history.equals(last) && each.content.revision() <= revision)
+                && all.stream()
+                        .anyMatch(each ->
+                                !each.history.equals(last) && each.content.revision() >= revision);
+    }
+
     /** The cluster has ended. Nobody else may delete its backup, however much time passes. */
     void keepLastState(Cluster cluster) {
         for (String store : cluster.stores()) {

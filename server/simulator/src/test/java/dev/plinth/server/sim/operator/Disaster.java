@@ -147,6 +147,9 @@ final class Disaster extends Procedure {
             restorer.flags.put("to-time", Instant.ofEpochMilli(state.millis()).toString());
         } else if (goesBack && !state.keys().containsKey(Cluster.KEYSPACE)) {
             restorer.flags.put("to-revision", Long.toString(state.revision()));
+            if (world.ledger.hasHadTwice(cluster, state.revision())) {
+                world.slip("names a revision that a restore without a bump has repeated");
+            }
         }
     }
 
