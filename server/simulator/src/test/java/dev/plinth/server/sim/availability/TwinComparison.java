@@ -33,6 +33,12 @@ final class TwinComparison {
      */
     private static final int NEIGHBOUR_HEARTBEATS = 5;
 
+    /** Lost writes take up room in a follower's forwarding window for this long. */
+    private static final long LOST_WRITE_NANOS = 2 * SimulationOptions.SECOND;
+
+    /** With a larger heap, the lost writes of these clients cannot fill that window. */
+    private static final long SMALL_HEAP_BYTES_MAX = 4 << 20;
+
     /** Of the calls that are served without the feature, each seed compares at least so many. */
     private static final int COMPARED_PERCENT_MIN = 20;
 
@@ -69,6 +75,7 @@ final class TwinComparison {
     private final TwinSchedule schedule;
     private final long heartbeat;
     private final long timeoutNanos;
+    private final boolean hasSmallHeap;
     private final boolean treatSlowDiskAlike;
     private final TwinRun without;
     private final TwinRun with;
@@ -83,6 +90,7 @@ final class TwinComparison {
             TwinRun without,
             TwinRun with) {
         this.schedule = schedule;
+        this.hasSmallHeap = options.limits().heapBytes() <= SMALL_HEAP_BYTES_MAX;
         this.treatSlowDiskAlike = treatSlowDiskAlike;
         this.heartbeat = options.heartbeatNanos();
         this.timeoutNanos = 5 * SimulationOptions.SECOND + 2 * options.electionNanos();
@@ -186,6 +194,10 @@ final class TwinComparison {
     private @Nullable Excuse excuse(TwinCall call, long allowed) {
         // A member that has just returned may have given up its leader in only one of the runs.
         long from = call.at() - NEIGHBOUR_HEARTBEATS * heartbeat;
+        if (call.kind().isWrite() && hasSmallHeap) {
+            // In the other run, it has gone on forwarding writes, which were lost.
+            from = Math.min(from, call.at() - LOST_WRITE_NANOS);
+        }
         long to = call.at() + allowed;
         if (schedule.silences(call.member(), from, to)) {
             return Excuse.SILENT_MEMBER;
