@@ -14,6 +14,7 @@ import java.nio.charset.Charset;
 import java.nio.charset.CoderResult;
 import java.nio.file.Path;
 import java.util.Iterator;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
@@ -57,6 +58,14 @@ public final class ConfigFile {
 
     /** The flags that etcd's file cannot set. Ignoring them would let revoked certificates in. */
     private static final Set<String> IGNORED_BY_ETCD = Set.of("client-crl-file", "peer-crl-file");
+
+    /** The flags that list the names of accepted certificates. */
+    private static final Set<String> ALLOWED_NAMES =
+            Set.of(
+                    "client-cert-allowed-cn",
+                    "client-cert-allowed-hostname",
+                    "peer-cert-allowed-cn",
+                    "peer-cert-allowed-hostname");
 
     /** The keys whose invalid values get etcd's special error message for URLs. */
     private static final Set<String> URL_KEYS =
@@ -419,6 +428,9 @@ public final class ConfigFile {
             if (!text.isEmpty() || !(flag.type() instanceof FlagSyntax.Choice)) {
                 values.set(flag, text);
             }
+            if (ALLOWED_NAMES.contains(flagName) && value instanceof SequenceNode list) {
+                keepAllowedNames(key, flag, list);
+            }
         } catch (IllegalArgumentException e) {
             throw new ConfigException(
                     URL_KEYS.contains(flagName)
@@ -439,6 +451,22 @@ public final class ConfigFile {
                                                     + (takesUnlistedAuto(flag)
                                                             ? ", or auto"
                                                             : "")));
+        }
+    }
+
+    /**
+     * Keeps each item as one name, as etcd does. As a text with commas, an empty name would be no
+     * list and admit every certificate, and a name with a comma would admit its parts.
+     */
+    private void keepAllowedNames(String key, GoFlag flag, SequenceNode list) {
+        List<String> names = list.getValue().stream().map(item -> toFlagText(flag, item)).toList();
+        values.setWords(flag, names);
+        if (names.contains("")) {
+            values.addKeyWarning(key, line(list), "has an empty name, which is not a wildcard");
+        }
+        if (names.stream().anyMatch(name -> name.contains(","))) {
+            values.addKeyWarning(
+                    key, line(list), "has an item with a comma, which counts as one name");
         }
     }
 

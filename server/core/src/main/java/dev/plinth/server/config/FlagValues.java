@@ -35,6 +35,7 @@ public final class FlagValues {
     private final List<KeyWarning> unknownKeys = new ArrayList<>();
     private final boolean isFromFile;
     private final Map<String, String> given = new LinkedHashMap<>();
+    private final Map<String, List<String>> givenWords = new LinkedHashMap<>();
     private final Map<String, String> gatesFromOldFlags = new LinkedHashMap<>();
     private final Set<String> formerNames = new LinkedHashSet<>();
     private final Set<String> ignoredNames = new LinkedHashSet<>();
@@ -73,6 +74,7 @@ public final class FlagValues {
         boolean isAuto = currentFlag.takesAuto() && text.equals(GoFlag.AUTO);
         String cleanedText = flag.isPlinthDuration() ? GoDuration.withoutSpaces(text) : text;
         String value = isAuto ? text : flag.type().normalize(cleanedText);
+        givenWords.remove(currentFlag.name());
         switch (flag.status()) {
             case GoFlag.Status.Ignored() -> ignoredNames.add(flag.name());
             case GoFlag.Status.Alias(String current) -> {
@@ -91,6 +93,11 @@ public final class FlagValues {
             case GoFlag.Status.Active() -> given.put(flag.name(), value);
             case GoFlag.Status.Inert(String _) -> given.put(flag.name(), value);
         }
+    }
+
+    /** After {@link #set}, gives the exact {@link #words}, which may be empty or contain commas. */
+    void setWords(GoFlag flag, List<String> words) {
+        givenWords.put(flag.name(), words);
     }
 
     /**
@@ -205,7 +212,8 @@ public final class FlagValues {
     /** The comma-separated words in a flag. An empty value gives an empty list. */
     public List<String> words(String name) {
         String text = text(name);
-        return text.isEmpty() ? List.of() : List.of(text.split(",", -1));
+        return givenWords.getOrDefault(
+                name, text.isEmpty() ? List.of() : List.of(text.split(",", -1)));
     }
 
     public boolean asksToTakeOver() {

@@ -61,6 +61,29 @@ class ConfigFileTest {
         assertThat(values.nanos("discovery-dial-timeout")).isEqualTo(1_000_000_000L);
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "client-transport-security, allowed-cn, client-cert-allowed-cn",
+        "client-transport-security, allowed-hostname, client-cert-allowed-hostname",
+        "peer-transport-security, allowed-cn, peer-cert-allowed-cn",
+        "peer-transport-security, allowed-hostname, peer-cert-allowed-hostname"
+    })
+    void eachItemOfAllowedNamesIsOneName(String section, String key, String flag) throws Exception {
+        String start = section + ":\n  " + key + ": ";
+        for (String empty : List.of("['']", "\n  -\n")) {
+            FlagValues values = read(start + empty);
+            assertThat(values.words(flag)).containsExactly("");
+            assertThat(values.keyWarnings().getFirst().problem()).contains("empty name");
+        }
+        FlagValues comma = read(start + "['a,b', c]");
+        assertThat(comma.words(flag)).containsExactly("a,b", "c");
+        assertThat(comma.keyWarnings().getFirst().problem()).contains("comma");
+
+        assertThat(read(start + "[a, b]").keyWarnings()).isEmpty();
+        assertThat(read(start + "[]").words(flag)).isEmpty();
+        assertThat(read(start + "a,b").words(flag)).containsExactly("a", "b");
+    }
+
     @Test
     void readsJsonAndTheEmptyFile() throws Exception {
         assertThat(read("{\"name\": \"j\", \"max-txn-ops\": 7}").number("max-txn-ops"))
