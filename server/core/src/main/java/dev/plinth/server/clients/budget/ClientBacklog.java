@@ -30,9 +30,11 @@ public final class ClientBacklog {
     private final AtomicLong watchBytes = new AtomicLong();
     private final AtomicLong readBytes = new AtomicLong();
 
-    // Each task has the number of its arrival, so that they run in that order.
-    private final Map<Runnable, Long> waiters = new ConcurrentHashMap<>();
+    private final ReserveQueue waiters = new ReserveQueue();
+
+    /** Each task has the number of its arrival, so that they run in that order. */
     private final Map<Runnable, Long> checkTasks = new ConcurrentHashMap<>();
+
     private final AtomicLong arrivals = new AtomicLong();
 
     private final AtomicInteger secondsWithoutReserve = new AtomicInteger();
@@ -131,24 +133,29 @@ public final class ClientBacklog {
     }
 
     /**
-     * Whether the reserve has room, which means that the backlog is within half of the budget. A
-     * keyspace's client may then get a long watch message although the backlog exceeds its usual
-     * quarter. The queues of slow clients cannot fill the reserve, because they stop at that
-     * quarter.
+     * Whether the reserve has room, which means that the backlog is within half of the budget, and
+     * that no other stream has waited for that room. A client may then get a long watch message
+     * although the backlog exceeds its usual quarter. The queues of slow clients cannot fill the
+     * reserve, because they stop at that quarter.
      *
      * @param waiter after a result of false, runs once when the reserve has room again or {@link
      *     #isReserveStuck} is true; must not take long
      */
     public boolean hasReserve(Runnable waiter) {
-        if (!memory.isBounded() || isBelowHalf()) {
+        if (!memory.isBounded()) {
             return true;
         }
-        waiters.putIfAbsent(waiter, arrivals.incrementAndGet());
+        boolean hasRoom = isBelowHalf();
+        if ((hasRoom && waiters.isEmpty()) || waiters.tryTake(waiter, hasRoom)) {
+            return true;
+        }
         memory.scheduleCheck();
-        memory.reportShortage();
-        // Check again, because another thread may have released backlog before the waiter was
-        // added.
-        return isBelowHalf();
+        if (!hasRoom) {
+            memory.reportShortage();
+        }
+        // Another thread may have released backlog before the waiter was added.
+        wakeWaitersIfRoom();
+        return false;
     }
 
     /** Whether streams have waited for the reserve so long that it may never have room again. */
@@ -157,7 +164,9 @@ public final class ClientBacklog {
     }
 
     public void forgetWaiter(Runnable waiter) {
-        waiters.remove(waiter);
+        if (!waiters.isEmpty()) {
+            waiters.remove(waiter);
+        }
     }
 
     /** Runs a task once, with the budget's next check. That comes within a second. */
@@ -167,34 +176,31 @@ public final class ClientBacklog {
     }
 
     boolean needsCheck() {
-        return hasWaiters() || !checkTasks.isEmpty();
-    }
-
-    private boolean hasWaiters() {
-        return !waiters.isEmpty();
+        return !waiters.isEmpty() || !checkTasks.isEmpty();
     }
 
     void secondPassed() {
-        runOnce(checkTasks);
+        waiters.dropWoken();
+        runCheckTasks();
         // The limit may have grown without any release.
         wakeWaitersIfRoom();
-        if (hasWaiters() && secondsWithoutReserve.incrementAndGet() >= STUCK_SECONDS) {
-            runOnce(waiters);
+        if (waiters.hasWaiting() && secondsWithoutReserve.incrementAndGet() >= STUCK_SECONDS) {
+            waiters.wake();
         }
     }
 
     private void wakeWaitersIfRoom() {
-        if ((hasWaiters() || secondsWithoutReserve.get() > 0) && isBelowHalf()) {
+        if ((waiters.hasWaiting() || secondsWithoutReserve.get() > 0) && isBelowHalf()) {
             secondsWithoutReserve.set(0);
-            runOnce(waiters);
+            waiters.wake();
         }
     }
 
-    private static void runOnce(Map<Runnable, Long> tasks) {
-        List<Map.Entry<Runnable, Long>> inOrder = new ArrayList<>(tasks.entrySet());
+    private void runCheckTasks() {
+        List<Map.Entry<Runnable, Long>> inOrder = new ArrayList<>(checkTasks.entrySet());
         inOrder.sort(Map.Entry.comparingByValue());
         for (Map.Entry<Runnable, Long> task : inOrder) {
-            if (tasks.remove(task.getKey()) != null) {
+            if (checkTasks.remove(task.getKey()) != null) {
                 task.getKey().run();
             }
         }

@@ -124,6 +124,8 @@ class MemoryBudgetTest {
             leaseBytes = 0;
             planned.removeFirst().run();
             assertThat(told).containsExactly("woken");
+            // The stream does not return, and the last check ends its turn.
+            planned.removeFirst().run();
             assertThat(planned).isEmpty();
         }
     }

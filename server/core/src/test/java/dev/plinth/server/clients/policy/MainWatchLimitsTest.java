@@ -48,12 +48,15 @@ final class MainWatchLimitsTest {
 
     private List<Stream> fillWith(int bytes, Supplier<Stream> streams) {
         List<Stream> unread = new ArrayList<>();
-        for (Stream next = streams.get(); next.mayQueue(bytes); next = streams.get()) {
+        Stream next = streams.get();
+        while (next.mayQueue(bytes)) {
             next.call.isReady = false;
             next.limiter.sent(next.call, bytes);
             unread.add(next);
             assertThat((long) unread.size() * bytes).isLessThanOrEqualTo(BUDGET);
+            next = streams.get();
         }
+        next.limiter.close();
         return unread;
     }
 
@@ -89,6 +92,47 @@ final class MainWatchLimitsTest {
         unread.get(1).limiter.close();
         assertThat(waiting.retries).isOne();
         assertThat(waiting.mayQueue(LONG)).isTrue();
+    }
+
+    @Test
+    void streamThatHasWaitedComesBeforeTheOneThatHasRead() {
+        Stream slow = fillWith(LONG).getFirst();
+        Stream waiting = new Stream();
+        assertThat(waiting.mayQueue(LONG)).isFalse();
+
+        slow.limiter.onClientRead();
+        assertThat(slow.mayQueue(LONG)).isFalse();
+        assertThat(slow.retries).isZero();
+        assertThat(waiting.mayQueue(LONG)).isTrue();
+
+        assertThat(slow.retries).isOne();
+        assertThat(new Stream().mayQueue(LONG)).as("nobody has precedence now").isTrue();
+        assertThat(slow.mayQueue(LONG)).isTrue();
+    }
+
+    @Test
+    void wokenStreamThatDoesNotReturnLosesItsTurn() {
+        Stream slow = fillWith(LONG).getFirst();
+        assertThat(new Stream().mayQueue(LONG)).isFalse();
+        slow.limiter.onClientRead();
+        assertThat(slow.mayQueue(LONG)).isFalse();
+
+        memory.secondPassed();
+        assertThat(slow.retries).isPositive();
+        assertThat(slow.mayQueue(LONG)).isTrue();
+    }
+
+    @Test
+    void wokenStreamThatEndsPassesItsTurnOn() {
+        Stream slow = fillWith(LONG).getFirst();
+        Stream waiting = new Stream();
+        assertThat(waiting.mayQueue(LONG)).isFalse();
+        slow.limiter.onClientRead();
+        assertThat(slow.mayQueue(LONG)).isFalse();
+
+        waiting.limiter.close();
+        assertThat(slow.retries).isOne();
+        assertThat(slow.mayQueue(LONG)).isTrue();
     }
 
     @Test
