@@ -13,12 +13,14 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Visits every reachable configuration of three members, applies every change to each, and compares
  * the result with a simple model based on sets.
  */
+@Tag("slow")
 class ConfChangeExhaustiveTest {
     private static final int IDS = 3;
 

@@ -14,12 +14,14 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Makes complete but very short runs on this machine's disk. Does not check the figures. */
 @Timeout(60)
+@Tag("slow")
 class BenchTest {
     @TempDir Path directory;
 

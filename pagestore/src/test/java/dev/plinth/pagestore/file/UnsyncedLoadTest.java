@@ -23,10 +23,12 @@ import java.util.Arrays;
 import java.util.Random;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Large commits without a sync, which build their pages in a mapping of a real file. */
+@Tag("slow")
 class UnsyncedLoadTest {
     private static final byte[] NAME = {'b'};
     private static final int KEYS = 20_000;

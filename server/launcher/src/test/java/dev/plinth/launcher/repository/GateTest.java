@@ -20,7 +20,8 @@ class GateTest {
     private static final String GUARANTEES = "| guarantee | tested by |";
     private static final Pattern TEST_NAME = Pattern.compile("`(\\w+(?:Test|IT))`");
     private static final Pattern GATE_TAG = Pattern.compile("@Tag\\(\"(main|gate)\"\\)");
-    private static final Pattern CLASS_OFF = Pattern.compile("(?m)^@(EnabledIf|Disabled)");
+    private static final Pattern CLASS_OFF =
+            Pattern.compile("(?m)^@(EnabledIf|Disabled|Tag\\(\"slow\"\\))");
 
     /** The test sources of the modules that every build has. */
     private static List<Path> tests = List.of();

@@ -15,11 +15,13 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** What the pages on the libraries show compiles and runs, since it is part of an example. */
+@Tag("slow")
 class ClientDocumentTest {
     private static final Pattern BLOCK = Pattern.compile("(?s)```java\n(.*?)```");
 

@@ -20,10 +20,12 @@ import dev.plinth.testing.PlinthExtension;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 @ExtendWith(PlinthExtension.class)
+@Tag("slow")
 class KeysExampleTest {
     @Test
     void longLists(PlinthClient client) {
