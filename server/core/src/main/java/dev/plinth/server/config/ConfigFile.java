@@ -321,15 +321,13 @@ public final class ConfigFile {
     }
 
     private void readMap(MappingNode map) throws ConfigException {
+        readSections(map);
+        Set<String> setBySections = Set.copyOf(values.givenNames());
         Map<String, Node> entries = entriesByLowerCaseKey(map);
+        entries.keySet().removeAll(SECTIONS.keySet());
         for (Map.Entry<String, Node> entry : entries.entrySet()) {
             String key = entry.getKey();
             Node value = entry.getValue();
-            Map<String, String> section = SECTIONS.get(key);
-            if (section != null) {
-                readSection(key, value, section);
-                continue;
-            }
             GoFlag flag = values.table().find(key);
             if (flag == null || flag.status() instanceof GoFlag.Status.Ignored) {
                 warnAboutUnknownKey(key, value, key);
@@ -340,6 +338,12 @@ public final class ConfigFile {
                     && entries.containsKey(currentName)) {
                 values.addKeyWarning(
                         key, line(value), "is ignored, because " + currentName + " is set");
+            } else if (setBySections.contains(currentNameOf(flag))) {
+                // etcd reads only the section, so this key must not loosen what that demands.
+                values.addKeyWarning(
+                        key,
+                        line(value),
+                        "is ignored, because " + etcdKeyOf(currentNameOf(flag)) + " is set");
             } else {
                 set(key, key, value);
                 if (!etcdKeyOf(key).equals(key)) {
@@ -348,6 +352,23 @@ public final class ConfigFile {
                 } else if (IGNORED_BY_ETCD.contains(key)) {
                     values.addKeyWarning(key, line(value), "is used, but etcd would ignore it");
                 }
+            }
+        }
+    }
+
+    private static String currentNameOf(GoFlag flag) {
+        return flag.status() instanceof GoFlag.Status.Alias(String current) ? current : flag.name();
+    }
+
+    /** As in etcd, sections whose names differ only in case add up. */
+    private void readSections(MappingNode map) throws ConfigException {
+        Map<String, Node> byKey = new TreeMap<>();
+        collect(map, byKey);
+        for (Map.Entry<String, Node> entry : byKey.entrySet()) {
+            String key = entry.getKey().toLowerCase(Locale.ROOT);
+            Map<String, String> section = SECTIONS.get(key);
+            if (section != null && !isNull(entry.getValue())) {
+                readSection(key, entry.getValue(), section);
             }
         }
     }
@@ -430,6 +451,8 @@ public final class ConfigFile {
             }
             if (ALLOWED_NAMES.contains(flagName) && value instanceof SequenceNode list) {
                 keepAllowedNames(key, flag, list);
+            } else if (ALLOWED_NAMES.contains(flagName) && text.isEmpty()) {
+                values.addKeyWarning(key, line(value), "is empty, and so refuses no certificate");
             }
         } catch (IllegalArgumentException e) {
             throw new ConfigException(

@@ -82,6 +82,49 @@ class ConfigFileTest {
         assertThat(read(start + "[a, b]").keyWarnings()).isEmpty();
         assertThat(read(start + "[]").words(flag)).isEmpty();
         assertThat(read(start + "a,b").words(flag)).containsExactly("a", "b");
+        assertThat(read(start + "''").keyWarnings().getFirst().problem()).contains("is empty");
+    }
+
+    @Test
+    void sectionWinsOverAKeyAtTheTop() throws Exception {
+        FlagValues values =
+                read(
+                        """
+                        client-transport-security:
+                          trusted-ca-file: clients.crt
+                        peer-transport-security:
+                          trusted-ca-file: peers.crt
+                          skip-client-san-verification: false
+                        trusted-ca-file: ""
+                        peer-trusted-ca-file: other.crt
+                        experimental-peer-skip-client-san-verification: true
+                        key-file: k
+                        """);
+        assertThat(values.text("trusted-ca-file")).isEqualTo("clients.crt");
+        assertThat(values.text("peer-trusted-ca-file")).isEqualTo("peers.crt");
+        assertThat(values.bool("peer-skip-client-san-verification")).isFalse();
+        assertThat(values.text("key-file")).isEqualTo("k");
+        assertThat(values.keyWarnings())
+                .contains(
+                        new FlagValues.KeyWarning(
+                                "trusted-ca-file",
+                                6,
+                                "is ignored, because client-transport-security.trusted-ca-file is set"));
+    }
+
+    @Test
+    void sectionsThatDifferInCaseAddUp() throws Exception {
+        FlagValues values =
+                read(
+                        """
+                        client-transport-security:
+                          cert-file: lower
+                        Client-Transport-Security:
+                          cert-file: upper
+                          allowed-cn: [root]
+                        """);
+        assertThat(values.text("cert-file")).isEqualTo("lower");
+        assertThat(values.words("client-cert-allowed-cn")).containsExactly("root");
     }
 
     @Test
