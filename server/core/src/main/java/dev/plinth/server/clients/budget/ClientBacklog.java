@@ -1,8 +1,6 @@
 package dev.plinth.server.clients.budget;
 
 import dev.plinth.server.clients.budget.MemoryBudget.Use;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -197,11 +195,9 @@ public final class ClientBacklog {
     }
 
     private void runCheckTasks() {
-        List<Map.Entry<Runnable, Long>> inOrder = new ArrayList<>(checkTasks.entrySet());
-        inOrder.sort(Map.Entry.comparingByValue());
-        for (Map.Entry<Runnable, Long> task : inOrder) {
-            if (checkTasks.remove(task.getKey()) != null) {
-                task.getKey().run();
+        for (Runnable task : ReserveQueue.inOrder(checkTasks)) {
+            if (checkTasks.remove(task) != null) {
+                task.run();
             }
         }
     }

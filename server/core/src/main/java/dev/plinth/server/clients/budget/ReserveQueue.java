@@ -1,32 +1,32 @@
 package dev.plinth.server.clients.budget;
 
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
 /**
- * The watch streams that wait for the reserve of a {@link ClientBacklog}, in the order of their
- * arrival. A stream is known by the task that makes it try again.
+ * The watch streams that wait for the reserve of a {@link ClientBacklog}. A stream is known by the
+ * task that makes it try again.
  *
  * <p>A stream that has found the reserve full comes before any stream that has not. Otherwise a
  * slow client that lags behind would take the memory back as soon as it has read a message.
  *
- * <p>Any thread. Tasks run outside of this object's lock.
+ * <p>Any thread. Tasks run in the order of the streams' arrival, outside of this object's lock.
  */
 final class ReserveQueue {
-    private enum State {
-        /** Has found the reserve full. */
-        WAITING,
-        /** Was told to try again, and has not done so yet. */
-        WOKEN,
-        /** Has found room, which belongs to the streams that came before. */
-        DEFERRED
-    }
+    // A stream is in one of these maps, with the number of its arrival. A map that is read whole
+    // is replaced instead of cleared, because a table that was large once stays slow to read.
 
-    private final Map<Runnable, State> streams = new LinkedHashMap<>();
-    private int waitingCount;
-    private int wokenCount;
+    /** These have found the reserve full. */
+    private Map<Runnable, Long> waiting = new HashMap<>();
+
+    /** These were told to try again, and have not done so yet. */
+    private final Map<Runnable, Long> woken = new HashMap<>();
+
+    /** These have found room, which belongs to the streams that came before. */
+    private Map<Runnable, Long> deferred = new HashMap<>();
+
+    private long arrivals;
 
     // These two let the usual case do without the lock.
     private volatile boolean isEmpty = true;
@@ -44,13 +44,11 @@ final class ReserveQueue {
     /** Returns whether the stream may use the reserve now. If not, it keeps or gets a place. */
     boolean tryTake(Runnable stream, boolean hasRoom) {
         synchronized (this) {
-            if (!hasRoom) {
-                set(stream, State.WAITING);
-                return false;
-            }
-            boolean hasWaited = streams.getOrDefault(stream, State.DEFERRED) != State.DEFERRED;
-            if (!hasWaited && waitingCount + wokenCount > 0) {
-                set(stream, State.DEFERRED);
+            boolean hasWaited = waiting.containsKey(stream) || woken.containsKey(stream);
+            if (!hasRoom || (!hasWaited && hasPrecedingStreams())) {
+                long arrival = takePlaceOf(stream);
+                (hasRoom ? deferred : waiting).put(stream, arrival);
+                publish();
                 return false;
             }
         }
@@ -59,70 +57,74 @@ final class ReserveQueue {
     }
 
     void remove(Runnable stream) {
-        List<Runnable> deferred;
+        List<Runnable> tasks;
         synchronized (this) {
-            State before = streams.remove(stream);
-            if (before != null) {
-                count(before, -1);
-            }
-            deferred = takeDeferredIfFirst();
+            var _ = takePlaceOf(stream);
+            tasks = takeDeferredIfFirst();
         }
-        deferred.forEach(Runnable::run);
+        tasks.forEach(Runnable::run);
     }
 
     /** Tells all streams to try again, if one of them has found the reserve full. */
     void wake() {
-        List<Runnable> woken = new ArrayList<>();
+        List<Runnable> tasks;
         synchronized (this) {
-            if (waitingCount > 0) {
-                streams.forEach((stream, state) -> {
-                    if (state != State.WOKEN) {
-                        woken.add(stream);
-                    }
-                });
-                woken.forEach(stream -> set(stream, State.WOKEN));
+            if (waiting.isEmpty()) {
+                return;
             }
+            waiting.putAll(deferred);
+            tasks = inOrder(waiting);
+            woken.putAll(waiting);
+            waiting = new HashMap<>();
+            deferred = new HashMap<>();
+            publish();
         }
-        woken.forEach(Runnable::run);
+        tasks.forEach(Runnable::run);
     }
 
     /** A woken stream may need the reserve no more, so it keeps its place only until this call. */
     void dropWoken() {
-        List<Runnable> deferred;
+        List<Runnable> tasks;
         synchronized (this) {
-            streams.values().removeIf(state -> state == State.WOKEN);
-            wokenCount = 0;
-            deferred = takeDeferredIfFirst();
+            woken.clear();
+            tasks = takeDeferredIfFirst();
         }
-        deferred.forEach(Runnable::run);
+        tasks.forEach(Runnable::run);
+    }
+
+    private boolean hasPrecedingStreams() {
+        return !waiting.isEmpty() || !woken.isEmpty();
+    }
+
+    /** Removes the stream, and returns the number of its arrival, or a new one. */
+    private long takePlaceOf(Runnable stream) {
+        Long arrival = waiting.remove(stream);
+        arrival = arrival == null ? woken.remove(stream) : arrival;
+        arrival = arrival == null ? deferred.remove(stream) : arrival;
+        return arrival == null ? arrivals++ : arrival;
     }
 
     /** These get no precedence in turn, or the queue would outlast the shortage under any load. */
     private List<Runnable> takeDeferredIfFirst() {
-        if (waitingCount + wokenCount > 0) {
-            return List.of();
+        List<Runnable> tasks = List.of();
+        if (!hasPrecedingStreams() && !deferred.isEmpty()) {
+            tasks = inOrder(deferred);
+            deferred = new HashMap<>();
         }
-        List<Runnable> deferred = List.copyOf(streams.keySet());
-        streams.clear();
-        isEmpty = true;
-        return deferred;
+        publish();
+        return tasks;
     }
 
-    private void set(Runnable stream, State state) {
-        State before = streams.put(stream, state);
-        count(state, 1);
-        if (before != null) {
-            count(before, -1);
-        }
-        isEmpty = false;
+    private void publish() {
+        hasWaiting = !waiting.isEmpty();
+        isEmpty = !hasPrecedingStreams() && deferred.isEmpty();
     }
 
-    private void count(State state, int change) {
-        if (state == State.WAITING) {
-            waitingCount += change;
-            hasWaiting = waitingCount > 0;
-        } else if (state == State.WOKEN) {
-            wokenCount += change;
-        }
+    /** Sorts tasks by the numbers of their arrival. */
+    static List<Runnable> inOrder(Map<Runnable, Long> tasks) {
+        return tasks.entrySet().stream()
+                .sorted(Map.Entry.comparingByValue())
+                .map(Map.Entry::getKey)
+                .toList();
     }
 }

@@ -87,8 +87,13 @@ public abstract class ChargingWatchLimiter implements WatchLimiter {
 
     /** Whether the connection may use the reserve. If not, {@link #retry} runs once it may. */
     protected final boolean hasConnectionRoom() {
-        return connection.hasRoomOrAddWaiter(
-                memory.callBytesMax() / CONNECTION_BUDGET_DIVISOR, retry);
+        long bytesMax = memory.callBytesMax() / CONNECTION_BUDGET_DIVISOR;
+        if (connection.hasRoomOrAddWaiter(bytesMax, retry)) {
+            return true;
+        }
+        // The stream cannot use its turn for the reserve, so others must not wait for it.
+        memory.backlog().forgetWaiter(retry);
+        return false;
     }
 
     /**
@@ -112,6 +117,8 @@ public abstract class ChargingWatchLimiter implements WatchLimiter {
     public final void queued(long bytes) {
         if (isLong(bytes)) {
             connection.add(bytes);
+            // It may have waited for the reserve, and then have found room elsewhere.
+            memory.backlog().forgetWaiter(retry);
         }
     }
 

@@ -136,6 +136,21 @@ final class MainWatchLimitsTest {
     }
 
     @Test
+    void wokenStreamThatNeedsNoReserveOrHasNoRoomInItsConnectionPassesItsTurnOn() {
+        Stream slow = fillWith(LONG).getFirst();
+        ConnectionBacklog connection = new ConnectionBacklog();
+        Stream served = new Stream(connection);
+        Stream blocked = new Stream(connection);
+        assertThat(served.mayQueue(LONG)).isFalse();
+        assertThat(blocked.mayQueue(LONG)).isFalse();
+        slow.limiter.onClientRead();
+
+        served.limiter.queued(2 * LONG);
+        assertThat(blocked.mayQueue(LONG)).isFalse();
+        assertThat(slow.mayQueue(LONG)).isTrue();
+    }
+
+    @Test
     void pausedClientsAreEndedOnlyAfterAnotherHasWaitedForSeconds() {
         List<Stream> unread = fillWith(LONG);
         Stream waiting = new Stream();
