@@ -3,9 +3,11 @@ package dev.plinth.server.harness;
 import static org.junit.jupiter.api.Assumptions.abort;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** A control group that limits memory, without swap, as a container runtime does. */
 public final class MemoryGroup implements AutoCloseable {
@@ -58,6 +60,22 @@ public final class MemoryGroup implements AutoCloseable {
                     .sum();
         } catch (IOException _) {
             return 0;
+        }
+    }
+
+    /**
+     * What the kernel cannot reclaim from the group of this process. Under cgroup v2, the kernel's
+     * own memory and the buffers of sockets count too.
+     */
+    public long unreclaimableMiB(ServerProcess server) {
+        try (Stream<String> lines = Files.lines(group.resolve("memory.stat"))) {
+            long kernelBytes =
+                    lines.filter(line -> line.startsWith("sock ") || line.startsWith("kernel "))
+                            .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")))
+                            .sum();
+            return anonymousMiB(server) + (kernelBytes >> 20);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 

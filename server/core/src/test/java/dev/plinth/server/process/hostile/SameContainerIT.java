@@ -101,7 +101,7 @@ class SameContainerIT {
                                 Executors.newSingleThreadScheduledExecutor()) {
                     var _ =
                             watch.scheduleWithFixedDelay(
-                                    () -> endIfFull(etcd), 0, 100, TimeUnit.MILLISECONDS);
+                                    () -> endIfFull(group, etcd), 0, 100, TimeUnit.MILLISECONDS);
                     if (!starts(etcd)) {
                         outcomes.addAll(
                                 Collections.nCopies(
@@ -118,8 +118,8 @@ class SameContainerIT {
     }
 
     /** Before the kernel ends a process that fills its group, it reloads its code for minutes. */
-    private static void endIfFull(ServerProcess etcd) {
-        if (MemoryGroup.anonymousMiB(etcd) >= MIB - FULL_MARGIN_MIB) {
+    private static void endIfFull(MemoryGroup group, ServerProcess etcd) {
+        if (group.unreclaimableMiB(etcd) >= MIB - FULL_MARGIN_MIB) {
             etcd.kill();
         }
     }
