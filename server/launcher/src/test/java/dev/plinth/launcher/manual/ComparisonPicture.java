@@ -75,12 +75,12 @@ final class ComparisonPicture {
                 page.pair("Round trips of a put at a follower", "", "Round trips", "put at a foll"),
                 page.pair("CPU time per update at 300 updates/s", "ms", users, "CPU time"),
                 page.pair("Put p99 during a defragmentation", "ms", beside, "during a defrag"),
-                page.pair("Memory with a million small keys", "MB", "Memory", "a million small"),
+                page.pair("Memory of three members at 300 updates/s", "MB", users, "memory of"),
                 page.pair("Memory of a new member", "MB", "Memory", "a new member"),
                 page.pair("Restart of one small member", "s", start, "time until ready"),
                 page.pair(
                         "p99 in the 15 s after all members restart", "ms", start, "three members"),
-                page.pair("p99 of light puts on one member", "ms", beside, "undisturbed, one"),
+                page.pair("p99 of light puts on three members", "ms", beside, "undisturbed, th"),
                 page.pair("CPU time for a restart", "s", start, "CPU time until ready"));
     }
 
