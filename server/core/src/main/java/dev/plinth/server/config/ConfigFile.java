@@ -322,7 +322,11 @@ public final class ConfigFile {
 
     private void readMap(MappingNode map) throws ConfigException {
         readSections(map);
-        Set<String> setBySections = Set.copyOf(values.givenNames());
+        // Templates leave empty values in a section. Those must not cancel a CA at the top.
+        Set<String> setBySections =
+                values.givenNames().stream()
+                        .filter(name -> !values.words(name).isEmpty())
+                        .collect(Collectors.toSet());
         Map<String, Node> entries = entriesByLowerCaseKey(map);
         entries.keySet().removeAll(SECTIONS.keySet());
         for (Map.Entry<String, Node> entry : entries.entrySet()) {
@@ -346,9 +350,10 @@ public final class ConfigFile {
                         "is ignored, because " + etcdKeyOf(currentNameOf(flag)) + " is set");
             } else {
                 set(key, key, value);
-                if (!etcdKeyOf(key).equals(key)) {
+                String etcdKey = etcdKeyOf(currentNameOf(flag));
+                if (!etcdKey.equals(currentNameOf(flag))) {
                     values.addKeyWarning(
-                            key, line(value), "is used, but etcd only reads " + etcdKeyOf(key));
+                            key, line(value), "is used, but etcd only reads " + etcdKey);
                 } else if (IGNORED_BY_ETCD.contains(key)) {
                     values.addKeyWarning(key, line(value), "is used, but etcd would ignore it");
                 }

@@ -112,6 +112,40 @@ class ConfigFileTest {
                                 "is ignored, because client-transport-security.trusted-ca-file is set"));
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "client-transport-security, trusted-ca-file, '\"\"', trusted-ca-file",
+        "client-transport-security, key-file, '\"\"', key-file",
+        "client-transport-security, allowed-cn, [], client-cert-allowed-cn",
+        "client-transport-security, allowed-hostname, '\"\"', client-cert-allowed-hostname",
+        "peer-transport-security, trusted-ca-file, '\"\"', peer-trusted-ca-file",
+        "peer-transport-security, allowed-cn, '\"\"', peer-cert-allowed-cn",
+        "peer-transport-security, allowed-hostname, [], peer-cert-allowed-hostname"
+    })
+    void emptyValueInASectionLeavesTheKeyAtTheTopInForce(
+            String section, String key, String empty, String flag) throws Exception {
+        FlagValues values = read(section + ":\n  " + key + ": " + empty + "\n" + flag + ": a");
+        assertThat(values.words(flag)).containsExactly("a");
+        assertThat(values.keyWarnings())
+                .contains(
+                        new FlagValues.KeyWarning(
+                                flag, 3, "is used, but etcd only reads " + section + "." + key));
+    }
+
+    @Test
+    void listWithAnEmptyNameIsNotAnEmptyValue() throws Exception {
+        FlagValues values =
+                read("peer-transport-security:\n  allowed-cn: ['']\npeer-cert-allowed-cn: a");
+        assertThat(values.words("peer-cert-allowed-cn")).containsExactly("");
+    }
+
+    @Test
+    void formerNameAtTheTopIsToldItsSection() throws Exception {
+        FlagValues values = read("experimental-peer-skip-client-san-verification: true");
+        assertThat(values.keyWarnings().getFirst().problem())
+                .endsWith("only reads peer-transport-security.skip-client-san-verification");
+    }
+
     @Test
     void sectionsThatDifferInCaseAddUp() throws Exception {
         FlagValues values =
