@@ -139,7 +139,9 @@ final class HttpComparison {
     }
 
     private List<Object> exchange(Wire wire, Request request, boolean isPlinth) throws IOException {
-        for (String part : request.parts()) {
+        // etcd answers as soon as the JSON is complete. If it then closes the connection while the
+        // last line break is still arriving, the client gets a reset instead of the response.
+        for (String part : isPlinth ? request.parts() : List.of(request.text())) {
             wire.send(part);
         }
         List<Object> seen = new ArrayList<>();
