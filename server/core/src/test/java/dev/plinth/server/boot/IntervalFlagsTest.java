@@ -84,6 +84,18 @@ class IntervalFlagsTest {
             return http.send(request(path, body), HttpResponse.BodyHandlers.ofString()).body();
         }
 
+        /** Adds a learner that is never started, and returns its ID. */
+        String addLearner() throws Exception {
+            String url = "http://127.0.0.1:" + LoopbackPorts.free();
+            String body = "{\"peerURLs\":[\"" + url + "\"],\"isLearner\":true}";
+            String added = post("/v3/cluster/member/add", body);
+            return added.replaceAll(".*\"member\":\\{\"ID\":\"(\\d+)\".*\\s*", "$1");
+        }
+
+        boolean isDowngrading() throws Exception {
+            return post("/v3/maintenance/status", "{}").contains("\"enabled\":true");
+        }
+
         private HttpRequest request(String path, String body) {
             return HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + path))
                     .timeout(LIMIT)
@@ -118,23 +130,36 @@ class IntervalFlagsTest {
         }
     }
 
-    /** A 3.6 member completes the downgrade that a 3.7 member has started, at its next check. */
+    /**
+     * A 3.6 member completes the downgrade that a 3.7 member has started, at its next check.
+     *
+     * <p>The first check runs at the start, when the member may already lead. A learner that never
+     * responds keeps that check from completing the downgrade.
+     */
     @Test
     void downgradeCheckTimeSetsWhenADowngradeCompletes() throws Exception {
         String body = "{\"action\":\"ENABLE\",\"version\":\"3.6.0\"}";
+        String learner;
         try (Node before = new Node("m")) {
             assertThat(before.post("/v3/maintenance/downgrade", body)).contains("\"version\"");
             before.log.await("updated cluster version");
+            learner = before.addLearner();
         }
         try (Node after = new Node("m", "--compat-version=3.6", "--downgrade-check-time=24h")) {
             after.pass(HOUR);
             after.pass(HOUR);
-            assertThat(after.post("/v3/maintenance/status", "{}"))
-                    .contains("\"downgradeInfo\":{\"enabled\":true,\"targetVersion\":\"3.6.0\"}");
-            after.pass(Duration.ofHours(25));
+            assertThat(after.post("/v3/cluster/member/remove", "{\"ID\":\"" + learner + "\"}"))
+                    .contains("\"members\"");
+            after.pass(HOUR);
             after.pass(HOUR);
             assertThat(after.post("/v3/maintenance/status", "{}"))
-                    .doesNotContain("\"enabled\":true");
+                    .contains("\"downgradeInfo\":{\"enabled\":true,\"targetVersion\":\"3.6.0\"}");
+            // A check misses the removal while the last request to the learner is still running.
+            for (int day = 0; day < 10 && after.isDowngrading(); day++) {
+                after.pass(Duration.ofHours(25));
+                after.pass(HOUR);
+            }
+            assertThat(after.isDowngrading()).isFalse();
         }
     }
 }
