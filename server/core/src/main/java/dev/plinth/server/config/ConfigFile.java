@@ -59,6 +59,19 @@ public final class ConfigFile {
     /** The flags that etcd's file cannot set. Ignoring them would let revoked certificates in. */
     private static final Set<String> IGNORED_BY_ETCD = Set.of("client-crl-file", "peer-crl-file");
 
+    /**
+     * The keys at the top that win over an empty value in their section. Files for release 0.5.0
+     * rely on exactly these: without its CA a port would admit anyone, and any further key could
+     * stop a member or lock out its peers.
+     */
+    private static final Set<String> WINS_OVER_EMPTY =
+            Set.of(
+                    "trusted-ca-file",
+                    "peer-trusted-ca-file",
+                    "key-file",
+                    "discovery-token",
+                    "discovery-endpoints");
+
     /** The flags that list the names of accepted certificates. */
     private static final Set<String> ALLOWED_NAMES =
             Set.of(
@@ -322,10 +335,9 @@ public final class ConfigFile {
 
     private void readMap(MappingNode map) throws ConfigException {
         readSections(map);
-        // Templates leave empty values in a section. Those must not cancel a CA at the top.
         Set<String> setBySections =
                 values.givenNames().stream()
-                        .filter(name -> !values.words(name).isEmpty())
+                        .filter(n -> !WINS_OVER_EMPTY.contains(n) || !values.words(n).isEmpty())
                         .collect(Collectors.toSet());
         Map<String, Node> entries = entriesByLowerCaseKey(map);
         entries.keySet().removeAll(SECTIONS.keySet());

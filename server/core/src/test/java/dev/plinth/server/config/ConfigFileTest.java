@@ -116,11 +116,8 @@ class ConfigFileTest {
     @CsvSource({
         "client-transport-security, trusted-ca-file, '\"\"', trusted-ca-file",
         "client-transport-security, key-file, '\"\"', key-file",
-        "client-transport-security, allowed-cn, [], client-cert-allowed-cn",
-        "client-transport-security, allowed-hostname, '\"\"', client-cert-allowed-hostname",
         "peer-transport-security, trusted-ca-file, '\"\"', peer-trusted-ca-file",
-        "peer-transport-security, allowed-cn, '\"\"', peer-cert-allowed-cn",
-        "peer-transport-security, allowed-hostname, [], peer-cert-allowed-hostname"
+        "discovery-config, token, '\"\"', discovery-token"
     })
     void emptyValueInASectionLeavesTheKeyAtTheTopInForce(
             String section, String key, String empty, String flag) throws Exception {
@@ -132,11 +129,28 @@ class ConfigFileTest {
                                 flag, 3, "is used, but etcd only reads " + section + "." + key));
     }
 
-    @Test
-    void listWithAnEmptyNameIsNotAnEmptyValue() throws Exception {
-        FlagValues values =
-                read("peer-transport-security:\n  allowed-cn: ['']\npeer-cert-allowed-cn: a");
-        assertThat(values.words("peer-cert-allowed-cn")).containsExactly("");
+    @ParameterizedTest
+    @CsvSource({
+        "client-transport-security, cert-file, '\"\"', cert-file",
+        "client-transport-security, client-cert-file, '\"\"', client-cert-file",
+        "client-transport-security, client-key-file, '\"\"', client-key-file",
+        "client-transport-security, allowed-cn, [], client-cert-allowed-cn",
+        "client-transport-security, allowed-hostname, '\"\"', client-cert-allowed-hostname",
+        "peer-transport-security, cert-file, '\"\"', peer-cert-file",
+        "peer-transport-security, key-file, '\"\"', peer-key-file",
+        "peer-transport-security, client-cert-file, '\"\"', peer-client-cert-file",
+        "peer-transport-security, client-key-file, '\"\"', peer-client-key-file",
+        "peer-transport-security, allowed-cn, '\"\"', peer-cert-allowed-cn",
+        "peer-transport-security, allowed-hostname, [], peer-cert-allowed-hostname"
+    })
+    void otherEmptyValuesInASectionWinAsInEtcd(
+            String section, String key, String empty, String flag) throws Exception {
+        FlagValues values = read(section + ":\n  " + key + ": " + empty + "\n" + flag + ": a");
+        assertThat(values.words(flag)).isEmpty();
+        assertThat(values.keyWarnings())
+                .contains(
+                        new FlagValues.KeyWarning(
+                                flag, 3, "is ignored, because " + section + "." + key + " is set"));
     }
 
     @Test
