@@ -55,7 +55,8 @@ class HistoriesIT {
             assertThat(site.value("main", "key")).isEqualTo("precious");
             assertThat(site.value("shop", "name")).isEqualTo("later");
             backUp(site);
-            assertThat(ok(site.ctl("backup status")))
+            // A keyspace checks its backup anew when it learns the main store's new history ID.
+            assertThat(eventually(() -> site.ctl("backup status")))
                     .contains(lost, "keyspace shop: history")
                     .doesNotContain("warning:");
             assertThat(ok(site.util(remove + lost + " --force --confirm")))
