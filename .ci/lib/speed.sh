@@ -22,13 +22,16 @@ guard_speed() {
 # In each run, both builds are up and take turns every second, because a virtual machine's speed drifts by a tenth within
 # a minute. Each run has new processes, because Java does not compile the same code equally well each time.
 #
+# The first rounds of each load make the compilers work again, however long the unmeasured load was. There must be so
+# many rounds that those do not decide the median.
+#
 # By default, release 0.5.0 would warm itself up during the rounds, and that CPU time would count for their calls.
 measure_speed() {
   local run
   for run in 1 2 3; do
     rm -f target/speed-run$run.tsv
     ./plinth bench go-client --peer "release=$1 server --warm-up=false" --peer 'this=./plinth server' --seconds 1 \
-      --rounds 9 --go-load "$PLINTH_PEERS/bin/go-load" --record target/speed-run$run.tsv "${@:2}" || return
+      --rounds 37 --go-load "$PLINTH_PEERS/bin/go-load" --record target/speed-run$run.tsv "${@:2}" || return
   done
   LC_ALL=C sort -t $'\t' -k 1,2 -k 3,3g target/speed-run[123].tsv | awk -F '\t' '++seen[$1 FS $2] == 2' >&3
 }
