@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.Test;
  * run that contained it two commits earlier. Wherever power is lost, the surviving state's list
  * must contain exactly the pages that nothing points to.
  */
+@Tag("slow")
 class FragmentedListCrashTest {
     private static final int CRASHES = Integer.getInteger("plinth.crashes", 1_500) / 40;
     private static final Path DIRECTORY = Path.of("/data");

@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>{@code mvn test -pl walio -am -Dtest=DayOfAppendsTest -Dtest.args=-Dplinth.wal.hours=24
  * -Dsurefire.failIfNoSpecifiedTests=false} simulates a whole day in about twenty seconds.
  */
+@Tag("slow")
 class DayOfAppendsTest {
     private static final int HOURS_DEFAULT = 1;
     private static final int SECONDS_PER_HOUR = 3600;

@@ -20,10 +20,12 @@ import dev.plinth.walio.peers.Sizes;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.FutureTask;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Everything that walks through all buckets copes with any depth, even on a small stack. */
+@Tag("slow")
 class DeepBucketsTest {
     private static final int DEPTH = Sizes.of(5000, 100_000);
     private static final byte[] NAME = {'d'};

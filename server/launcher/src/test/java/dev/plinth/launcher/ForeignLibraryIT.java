@@ -14,7 +14,6 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -22,7 +21,6 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests a release on a Linux without the GNU C library, such as Alpine: a root directory with
  * BusyBox and nothing else.
  */
-@Tag("gate")
 class ForeignLibraryIT {
     private static final Path BUSYBOX = Path.of("/bin/busybox");
     private static final int LIMIT_SECONDS = 60;

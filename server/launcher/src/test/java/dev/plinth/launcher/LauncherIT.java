@@ -248,7 +248,6 @@ class LauncherIT {
     }
 
     @Test
-    @Tag("main")
     void aSessionWithTheFilesOfOneMember() throws IOException, InterruptedException {
         String client = address();
         String peer = address();

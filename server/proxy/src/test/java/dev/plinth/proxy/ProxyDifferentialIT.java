@@ -26,7 +26,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -39,7 +38,6 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>For a longer run, set {@code -Dplinth.proxy.operations=100000}; for other requests, {@code
  * -Dplinth.proxy.seed=N}.
  */
-@Tag("gate")
 @Timeout(3600)
 class ProxyDifferentialIT {
     private static final int OPERATIONS =

@@ -18,9 +18,11 @@ import java.time.InstantSource;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("slow")
 class RootPasswordTest {
     @TempDir private Path dir;
     private final String endpoint = "127.0.0.1:" + LoopbackPorts.free();

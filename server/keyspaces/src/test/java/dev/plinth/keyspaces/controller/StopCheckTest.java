@@ -7,8 +7,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.plinth.keyspaces.catalog.Address;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("slow")
 class StopCheckTest {
     private static final String HANGS = "member 2 (m2) is catching up, or cannot store entries";
 

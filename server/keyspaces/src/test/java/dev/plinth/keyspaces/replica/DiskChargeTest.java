@@ -18,11 +18,13 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a tenant can take of the disk besides its database. */
+@Tag("slow")
 class DiskChargeTest extends OnSmallDisks {
     /** It deletes a key if that has a value which it has not, and so only fills the log. */
     private static final TxnRequest IDLE_TXN =

@@ -14,13 +14,11 @@ import java.util.jar.JarEntry;
 import java.util.jar.JarOutputStream;
 import java.util.jar.Manifest;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.Tag;
 
 /**
  * Sets the options that people give to a JVM, in each variable and for each command. They must
  * reach a member, and must not change what a tool beside it does or prints.
  */
-@Tag("gate")
 class EnvironmentBesideEtcdIT extends BesideEtcd {
     /**
      * Options for a member.

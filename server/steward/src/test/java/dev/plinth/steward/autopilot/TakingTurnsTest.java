@@ -5,11 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.plinth.api.etcdserverpb.AlarmType;
 import java.util.List;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Members act one at a time, and only in a healthy cluster. */
+@Tag("slow")
 class TakingTurnsTest {
     private final FakeCluster cluster = new FakeCluster(1, 0, 0, 0);
 

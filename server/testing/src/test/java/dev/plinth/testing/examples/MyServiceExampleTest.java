@@ -6,10 +6,12 @@ import dev.plinth.client.Bytes;
 import dev.plinth.client.PlinthClient;
 import dev.plinth.testing.Endpoints;
 import dev.plinth.testing.PlinthExtension;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 @ExtendWith(PlinthExtension.class)
+@Tag("slow")
 class MyServiceExampleTest {
     @Test
     void storesItsState(PlinthClient client, Endpoints endpoints) {

@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.plinth.client.Bytes;
 import dev.plinth.testing.PlinthServer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 @Timeout(60)
+@Tag("slow")
 class TestKitExampleTest {
     @Test
     void aClusterInsideATest() {

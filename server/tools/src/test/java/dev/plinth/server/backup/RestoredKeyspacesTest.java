@@ -41,10 +41,12 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What a restore of all stores finds in the folders of the keyspaces, and what it says of them. */
+@Tag("slow")
 class RestoredKeyspacesTest {
     private static final String LOST = ": it was created after the main store's backup ends";
     private static final String EXCLUDED = "so it leaves them out: ";

@@ -19,7 +19,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -241,7 +240,6 @@ class RestoreInteropIT {
     }
 
     @Test
-    @Tag("gate")
     void etcdStartsAMemberThatWeRestored() throws Exception {
         ourRestoreStartsUnderEtcd(List.of("a"));
     }

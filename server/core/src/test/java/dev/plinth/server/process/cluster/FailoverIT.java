@@ -13,7 +13,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -42,7 +41,6 @@ class FailoverIT {
     }
 
     @Test
-    @Tag("gate")
     void writesResumeAfterTheLeaderIsKilled() {
         for (int i = 1; i <= MEMBERS; i++) {
             members.add(

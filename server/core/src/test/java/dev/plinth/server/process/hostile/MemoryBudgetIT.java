@@ -47,7 +47,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -151,7 +150,6 @@ class MemoryBudgetIT {
     }
 
     @Test
-    @Tag("gate")
     void writesThatReturnMoreThanMemoryAreRefused() throws Exception {
         TxnRequest both =
                 TxnRequest.newBuilder()
