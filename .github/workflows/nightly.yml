@@ -152,7 +152,8 @@ jobs:
       - name: Test walio and pagestore, without a skipped test
         run: |
           .ci/get-peers.sh .peers --bbolt
-          PLINTH_PEERS=$PWD/.peers mvn -B -ntp verify -pl walio,pagestore -Dtest.compiler= -Dtest.args=-Dplinth.full=true
+          PLINTH_PEERS=$PWD/.peers mvn -B -ntp verify -pl walio,pagestore -Dtest.excluded.tags=none -Dtest.compiler= \
+            -Dtest.args=-Dplinth.full=true
           .ci/lib/report.py --strict
       - uses: actions/upload-artifact@v7
         if: failure()
