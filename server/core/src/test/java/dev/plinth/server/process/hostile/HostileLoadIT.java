@@ -42,8 +42,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Runs each {@link HostileLoad} against a member with little memory. The member must keep serving a
  * normal client and must not use more memory afterwards than before. Prints a table of the results.
  *
- * <p>A load lasts {@code plinth.hostile.seconds}. The gate gives each half a second and does not
- * check the latency of puts, which depends on what else the machine does. Programs other than
+ * <p>A load lasts {@code plinth.hostile.seconds}. By default it lasts half a second, and the test
+ * skips the latency of puts, which depends on what else the machine does. Programs other than
  * Plinth (see {@link LoadedProgram}) are measured but not checked.
  */
 @Timeout(value = 240, unit = TimeUnit.SECONDS)
