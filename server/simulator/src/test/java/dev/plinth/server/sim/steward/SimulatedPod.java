@@ -91,6 +91,9 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
     /** The member on the volume; 0 if it is empty. */
     long volumeId;
 
+    /** The last member that has completed a start in this pod. */
+    private long startedId;
+
     /** Whether its files were changed, whether it has noticed or not. */
     boolean isInjured;
 
@@ -294,6 +297,10 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
         slot.disk().makeDurableDirectory(slot.config().identity().dataDir());
         DataDir dir = new DataDir(slot.disk(), slot.config().identity().dataDir(), null, log);
         orExit(() -> {
+            // A crash during a member's first start can leave no log. Later, that would be a fault.
+            if (world.isStatefulSet && volumeId != startedId && !dir.hasWal()) {
+                volumeId = 0;
+            }
             joiner = process().joiner(slot.disk(), dir, world.peers.of(this), damage);
             if (joiner == null && volumeId == 0 && !world.isStatefulSet) {
                 open(new StartPlan(new NewCluster(slot.config()).planFromFlags(), false));
@@ -393,6 +400,7 @@ final class SimulatedPod implements SimulatedMember.Supervisor {
                         real.origin(),
                         real.parts());
         startedAt = time.now();
+        startedId = volumeId;
 
         StewardAssembly.Components components;
         try {
