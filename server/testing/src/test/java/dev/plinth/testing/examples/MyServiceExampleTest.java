@@ -10,8 +10,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-@ExtendWith(PlinthExtension.class)
 @Tag("slow")
+@ExtendWith(PlinthExtension.class)
 class MyServiceExampleTest {
     @Test
     void storesItsState(PlinthClient client, Endpoints endpoints) {
