@@ -31,6 +31,7 @@ public final class ServerProcess implements AutoCloseable {
 
     private static final Duration STOP_LIMIT = Duration.ofSeconds(30);
     public static final String READY = "ready to serve client requests";
+    private static final String HOST = "http://127.0.0.1:";
     private static final String ADVERTISED_PEER = "http://127.0.0.1:23800";
     private static final String ADVERTISED_CLIENT = "http://127.0.0.1:23790";
 
@@ -105,6 +106,10 @@ public final class ServerProcess implements AutoCloseable {
     private static ServerProcess start(
             List<String> program, Map<String, String> environment, Path dataDir, String... flags) {
         int clientPort = LoopbackPorts.free();
+        // Comparisons hide the real address in outputs, so it must differ from the advertised ones.
+        while (List.of(ADVERTISED_CLIENT, ADVERTISED_PEER).contains(HOST + clientPort)) {
+            clientPort = LoopbackPorts.free();
+        }
         List<String> command = new ArrayList<>(program);
         command.addAll(
                 List.of(
