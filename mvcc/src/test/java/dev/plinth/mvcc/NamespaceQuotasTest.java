@@ -22,6 +22,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -31,6 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests the usage counts of prefixes with a quota: with examples, and with random histories that
  * are compared with a map of the live keys, counted from scratch each time.
  */
+@Tag("slow")
 class NamespaceQuotasTest {
     @TempDir private Path directory = Path.of("");
     private TestMember member;

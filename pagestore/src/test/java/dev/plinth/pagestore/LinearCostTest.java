@@ -12,11 +12,13 @@ import dev.plinth.walio.peers.Sizes;
 import java.nio.file.Path;
 import java.util.function.IntToLongFunction;
 import java.util.function.ObjIntConsumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Ten times as many operations take at most fifteen times as much counted work. */
+@Tag("slow")
 class LinearCostTest {
     private static final int SMALL = Sizes.of(1500, 15_000);
     private static final byte[] VALUE = new byte[20];

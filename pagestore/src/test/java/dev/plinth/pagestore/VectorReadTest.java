@@ -23,11 +23,13 @@ import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Every recorded file must yield its recorded content or its recorded error. */
+@Tag("slow")
 class VectorReadTest {
     private static final Options READ_ONLY = Options.defaults().withReadOnly(true);
 

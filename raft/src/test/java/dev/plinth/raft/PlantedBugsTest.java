@@ -6,6 +6,7 @@ import dev.plinth.raft.sim.SimulationCampaign;
 import java.lang.reflect.Method;
 import java.util.EnumSet;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -14,6 +15,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Checks the simulator itself: it must detect every planted bug within a fixed number of seeds, and
  * find nothing in an unmodified copy.
  */
+@Tag("slow")
 class PlantedBugsTest {
     private static final int SEEDS = 2_000;
 

@@ -7,11 +7,13 @@ import dev.plinth.mvcc.reclaim.Epochs;
 import dev.plinth.walio.peers.Growth;
 import java.util.Arrays;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Counts the entries and blocks that reads of the index look at. */
+@Tag("slow")
 class IndexGrowthTest {
     private static final byte[] ALL = {};
 

@@ -26,12 +26,14 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** A full disk loses no commit without an error, and a deletion gets the user out of it. */
+@Tag("slow")
 class FullDiskTest {
     private static final Path FOLDER = Path.of("/data");
     private static final Path FILE = FOLDER.resolve("db");

@@ -5,9 +5,11 @@ import dev.plinth.pagestore.options.Options;
 import dev.plinth.walio.io.sim.SimulatedDisk;
 import dev.plinth.walio.peers.Sizes;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs {@link OldHandles}. {@code -Dplinth.workloads} sets the number of workloads. */
+@Tag("slow")
 class OldHandlesTest {
     private static final int WORKLOADS = Integer.getInteger("plinth.workloads", Sizes.of(10, 300));
 

@@ -24,9 +24,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("slow")
 class EmbeddedMemberTest {
     private static final Duration LIMIT = Duration.ofMinutes(2);
     private static final Pattern SECOND = Pattern.compile("\"ID\":\"(\\d+)\",\"name\":\"b\"");

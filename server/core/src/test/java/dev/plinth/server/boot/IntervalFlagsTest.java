@@ -20,12 +20,14 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests flags for intervals and rates, on members whose clock the test moves forward. */
 @Timeout(300)
+@Tag("slow")
 class IntervalFlagsTest {
     private static final Duration LIMIT = Duration.ofMinutes(3);
     private static final Duration HOUR = Duration.ofHours(1);

@@ -11,6 +11,7 @@ import dev.plinth.api.etcdserverpb.RequestOp;
 import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.mvccpb.KeyValue;
 import dev.plinth.server.harness.ServerProcess;
+import dev.plinth.walio.peers.Sizes;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.NettyChannelBuilder;
@@ -46,7 +47,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("main")
 class KillIT {
     private static final int CLIENTS = 16;
-    private static final int KILLS = Integer.getInteger("plinth.kills", 3);
+    private static final int KILLS = Integer.getInteger("plinth.kills", Sizes.of(1, 3));
     private static final long SEED = Long.getLong("plinth.seed", 1);
     private static final ByteString VALUE = ByteString.copyFrom(new byte[300]);
 

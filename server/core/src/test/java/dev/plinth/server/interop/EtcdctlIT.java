@@ -29,7 +29,6 @@ import org.junit.jupiter.api.io.TempDir;
  * get every command in the same order.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Tag("gate")
 class EtcdctlIT {
     @TempDir static Path dir;
     private ServerProcess etcd;
@@ -52,6 +51,7 @@ class EtcdctlIT {
     }
 
     @Test
+    @Tag("gate")
     void putGetAndDelete() {
         same("put", "kv/foo", "bar");
         same("put", "kv/foo", "bar2", "--prev-kv");

@@ -13,7 +13,6 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -46,7 +45,6 @@ class ThreeMembersIT {
     }
 
     @Test
-    @Tag("main")
     void writesSurviveLeaderCrashAndRestart() {
         ClusterNode leader = leader();
         List<ClusterNode> others = members.stream().filter(node -> node != leader).toList();

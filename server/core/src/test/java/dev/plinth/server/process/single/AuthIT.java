@@ -138,7 +138,7 @@ class AuthIT {
     }
 
     @Test
-    @Tag("main")
+    @Tag("gate")
     void usersCannotReachKeysOutsideTheirRange() throws Exception {
         try (ServerProcess plinth = ServerProcess.plinth(dir, "--bcrypt-cost=4")) {
             ManagedChannel nobody = connect(plinth);

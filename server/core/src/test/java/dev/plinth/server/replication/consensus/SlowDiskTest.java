@@ -12,6 +12,7 @@ import dev.plinth.server.replication.member.DiskStatus;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -94,6 +95,7 @@ final class SlowDiskTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    @Tag("slow")
     void onlyBytesLimitHowFarAMemberRunsAhead(boolean isLeader) {
         OneMember sick = stallDiskOf(isLeader, 3);
         for (int tick = 0; tick < 40; tick++) {
