@@ -60,7 +60,7 @@ class ClusterFaultsIT {
         HANGING_DISK
     }
 
-    /** The gate has time for only two faults. There, ThreeMembersIT kills a leader. */
+    /** The gate has time for only two faults. There, ApiServerIT kills a leader. */
     private static final Set<Fault> FAULTS =
             Sizes.isFull() || ROUNDS > 1
                     ? EnumSet.allOf(Fault.class)
