@@ -19,7 +19,7 @@ import dev.plinth.server.boot.extension.RunningMember;
 import dev.plinth.server.boot.extension.StoreStates;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
-import dev.plinth.server.state.storage.MarkFile;
+import dev.plinth.server.state.storage.DirectoryFence;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
@@ -39,9 +39,6 @@ final class MemberKeyspaces implements AutoCloseable {
     private final MemberCatalog catalog;
     private final KeyspacesPeerEndpoint peerEndpoint = new KeyspacesPeerEndpoint();
     private final MembershipEndpoint membership;
-
-    /** Maintains a mark file that keeps older releases from starting on this data directory. */
-    private final DirectoryFence fence;
 
     private final AtomicBoolean isStartQueued = new AtomicBoolean();
 
@@ -65,13 +62,6 @@ final class MemberKeyspaces implements AutoCloseable {
         this.clients = clients;
         this.catalog = catalog;
         this.membership = MembershipEndpoint.attach(member);
-        MemberContext context = member.opened().context();
-        this.fence =
-                new DirectoryFence(
-                        MarkFile.blockingOlderPrograms(context.disk(), context.dir()),
-                        catalog::refusesOlderMembers,
-                        member.services().threads().background(),
-                        context.log());
     }
 
     static MemberKeyspaces attach(RunningMember member, ClientPorts clients, MemberCatalog catalog)
@@ -82,11 +72,11 @@ final class MemberKeyspaces implements AutoCloseable {
         member.opened().parts().onClose("keyspaces", keyspaces);
         // Without the fence's mark file, an older release may have run here, and the other members
         // may still run it. So do not refuse them until the cluster has decided that again.
-        if (keyspaces.fence.isMarkMissing()) {
+        if (!member.fence().hadAtStart(DirectoryFence.Reason.TENANTS)) {
             catalog.store().suspendRefusalOfOlderMembers();
         }
         member.transport().refuseOlderMembersWhile(catalog::refusesOlderMembers);
-        keyspaces.fence.reconcile(); // creates or deletes the mark file
+        member.fence().keepWhile(DirectoryFence.Reason.TENANTS, catalog::refusesOlderMembers);
         keyspaces.registerHandlers();
         if (catalog.needsController() || hasFiles(member.opened().context())) {
             var _ = keyspaces.ensureRunning(); // starts them
@@ -144,7 +134,7 @@ final class MemberKeyspaces implements AutoCloseable {
         synchronized (catalog) {
             if (controllerState == null) {
                 controllerState = catalog.newControllerState();
-                controllerState.onChange(fence::reconcileInBackground);
+                controllerState.onChange(member.fence()::reconcileInBackground);
             }
             return controllerState;
         }
@@ -271,7 +261,5 @@ final class MemberKeyspaces implements AutoCloseable {
         if (started != null) {
             started.parts().close();
         }
-        fence.reconcile();
-        fence.close();
     }
 }

@@ -32,7 +32,10 @@ import dev.plinth.server.replication.reconfiguration.ClusterOperations;
 import dev.plinth.server.replication.reconfiguration.SuccessorFinder;
 import dev.plinth.server.replication.versions.Downgrades;
 import dev.plinth.server.replication.versions.QuotaSwitchMonitor;
+import dev.plinth.server.replication.versions.RefusedEntryGuard;
 import dev.plinth.server.replication.versions.Upgrades;
+import dev.plinth.server.state.storage.DirectoryFence;
+import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.threads.CallThreads;
 import dev.plinth.walio.io.Clock;
 import java.util.Set;
@@ -62,6 +65,7 @@ public final class ConnectedMember {
 
     private final OpenedStorage engine;
     private final SuccessorFinder successorFinder;
+    private final DirectoryFence fence;
     private final QuotaSwitchMonitor quotaSwitch;
     private final Loops loops;
     private final LocalLeases localLeases;
@@ -109,15 +113,14 @@ public final class ConnectedMember {
                         localMember, transport, engine.alarms()::mayBeCorrupt, peers.fitToLead());
         Consumer<Timers> addDamageTasks =
                 new DamageSetup(context).createTasks(engine, core, successorFinder, startAgain);
-        quotaSwitch =
-                new QuotaSwitchMonitor(
-                        localMember,
-                        engine.alarms().quotaSwitch(),
-                        engine.store().quotas(),
-                        transport.programs(),
-                        id -> transport.connectedSinceNanos(id).isPresent(),
-                        consensus::dropAppliedEntries,
+        fence =
+                new DirectoryFence(
+                        MarkFile.blockingOlderPrograms(context.disk(), context.dir()),
+                        threads.background(),
                         log);
+        // It closes after the loops, whose last snapshot may end the need for its file.
+        assembly.openedMember().parts().onClose("directory fence", fence);
+        quotaSwitch = monitorQuotas(assembly, transport, fence);
         loops =
                 new Loops(
                         clock,
@@ -179,6 +182,38 @@ public final class ConnectedMember {
                         timeoutNanos,
                         log);
         timers.every(TimeUnit.SECONDS.toNanos(1), slowReads::logNewWarnings);
+    }
+
+    private static QuotaSwitchMonitor monitorQuotas(
+            MemberAssembly assembly, PeerTransport transport, DirectoryFence fence) {
+        OpenedStorage engine = assembly.engine();
+        Consensus consensus = assembly.core().consensus();
+        Log log = assembly.context.log();
+        RefusedEntryGuard guard =
+                new RefusedEntryGuard(
+                        engine.alarms().quotaSwitch(),
+                        transport.programs(),
+                        consensus::dropAppliedEntries,
+                        consensus::durableSnapshotIndex,
+                        fence,
+                        log);
+        if (assembly.policy.mayBeOpenedByEtcd()) {
+            guard.begin(
+                    /* hasQuotas= */ !engine.store().quotas().isEmpty(),
+                    engine.backend().get().consistentIndex());
+        }
+        return new QuotaSwitchMonitor(
+                consensus.member(),
+                engine.alarms().quotaSwitch(),
+                engine.store().quotas(),
+                transport.programs(),
+                id -> transport.connectedSinceNanos(id).isPresent(),
+                guard,
+                log);
+    }
+
+    DirectoryFence fence() {
+        return fence;
     }
 
     public ServiceContext services() {

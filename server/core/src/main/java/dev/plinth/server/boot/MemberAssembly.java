@@ -28,6 +28,7 @@ import java.util.function.UnaryOperator;
  */
 public final class MemberAssembly {
     final MemberContext context;
+    final StorePolicy policy;
     final MemberThreads threads;
     final SecureRandom random;
     final Passwords passwords;
@@ -49,6 +50,7 @@ public final class MemberAssembly {
             Runnable onRemoved)
             throws StartException {
         this.context = context;
+        this.policy = policy;
         this.threads = threads;
         this.random = random;
         long cost = context.config().auth().bcryptCost();

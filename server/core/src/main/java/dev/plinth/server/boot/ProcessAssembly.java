@@ -49,6 +49,7 @@ import dev.plinth.server.replication.reconfiguration.LeadershipTransferOnStop;
 import dev.plinth.server.state.auth.AuthStore;
 import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.cluster.MemberIds;
+import dev.plinth.server.state.storage.DirectoryFence;
 import dev.plinth.server.threads.ThreadPools;
 import dev.plinth.server.tls.CertificateMetrics;
 import dev.plinth.text.GoDuration;
@@ -201,6 +202,7 @@ final class ProcessAssembly {
                         clients,
                         sockets.group(),
                         member.loops(),
+                        member.fence(),
                         lifecycle,
                         extensions);
         extensions.attach(running, clients);
@@ -453,6 +455,7 @@ final class ProcessAssembly {
             ClientPort clients,
             Iterable<EventExecutor> eventLoops,
             Loops loops,
+            DirectoryFence fence,
             Lifecycle lifecycle,
             Extensions extensions)
             implements RunningMember {

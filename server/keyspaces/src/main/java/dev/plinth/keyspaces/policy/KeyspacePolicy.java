@@ -39,6 +39,11 @@ public record KeyspacePolicy(long clusterId, OvercommitPool.Account overcommit)
     }
 
     @Override
+    public boolean mayBeOpenedByEtcd() {
+        return false;
+    }
+
+    @Override
     public boolean isFoundedWithNewId() {
         return true;
     }

@@ -95,7 +95,7 @@ record WayBack(
         if (quotaCount > 0) {
             obstacles.add(
                     obstacle(
-                            "ignores prefix quotas, so they would be switched off",
+                            "ignores prefix quotas, so its data would differ",
                             "run plinth ctl del --prefix " + NamespaceQuotas.SPACE));
         }
         if (catalog != null) {

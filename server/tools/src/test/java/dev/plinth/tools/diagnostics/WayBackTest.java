@@ -78,7 +78,7 @@ class WayBackTest {
                 .allMatch(finding -> finding.level() == Severity.NOTE)
                 .extracting(Diagnosis::text)
                 .containsExactly(
-                        "closed, because etcd 3.7 ignores prefix quotas, so they would be switched off",
+                        "closed, because etcd 3.7 ignores prefix quotas, so its data would differ",
                         "closed, because etcd 3.7 cannot run as a replica");
     }
 

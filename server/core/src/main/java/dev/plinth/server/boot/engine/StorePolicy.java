@@ -38,6 +38,11 @@ public interface StorePolicy {
         return false;
     }
 
+    /** Whether an operator may start etcd on the store's files. */
+    default boolean mayBeOpenedByEtcd() {
+        return true;
+    }
+
     /** Creates what hashes and checks passwords. */
     default Passwords newPasswords(long cost, SecureRandom random, Executor threads) {
         return new Passwords(cost, random, threads);

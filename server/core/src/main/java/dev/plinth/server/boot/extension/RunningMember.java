@@ -10,6 +10,7 @@ import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import dev.plinth.server.replication.peer.endpoints.PeerRouter;
 import dev.plinth.server.replication.peer.http.PeerHttp;
+import dev.plinth.server.state.storage.DirectoryFence;
 import io.grpc.MethodDescriptor;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.List;
@@ -40,6 +41,14 @@ public interface RunningMember {
      */
     default @Nullable MemberExtension forKeyspace(KeyspaceHost keyspace) {
         return null;
+    }
+
+    /**
+     * Keeps older programs off the data directory. Only the main store overrides this; the default
+     * throws.
+     */
+    default DirectoryFence fence() {
+        throw new UnsupportedOperationException("a keyspace has no data directory of its own");
     }
 
     /** Sends requests to the peer ports of other members. */

@@ -479,6 +479,11 @@ public final class Consensus implements AutoCloseable {
         });
     }
 
+    /** The index of the snapshot from which a start would read the log. Any thread. */
+    public long durableSnapshotIndex() {
+        return logTruncator.durableSnapshotIndex();
+    }
+
     /** Number of this member's proposals that wait for a result. Any thread. */
     public int waitingProposals() {
         return waiters.size();

@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.OptionalLong;
 import java.util.SortedMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -161,6 +162,9 @@ public final class LogTruncator {
      */
     private volatile long requestedSnapshotIndex;
 
+    /** The newest snapshot that has both its file and a durable mark in the log. */
+    private final AtomicLong durableSnapshotIndex;
+
     LogTruncator(
             Settings settings,
             TieredStorage tieredStorage,
@@ -175,6 +179,7 @@ public final class LogTruncator {
         this.wal = wal;
         this.applyLoop = applyLoop;
         this.snapshotSequencer = snapshotSequencer;
+        this.durableSnapshotIndex = new AtomicLong(snapshotSequencer.newestIndex());
         this.progress = progress;
         this.replayLimit =
                 new ReplayLimit(
@@ -206,9 +211,15 @@ public final class LogTruncator {
         wal.markSnapshot(
                 saved.metadata(),
                 () -> {
+                    durableSnapshotIndex.accumulateAndGet(durableIndex, Math::max);
                     applyLoop.forgetBelow(durableIndex);
                     log.info("saved snapshot to disk", "snapshot-index", durableIndex);
                 });
+    }
+
+    /** Any thread. */
+    long durableSnapshotIndex() {
+        return durableSnapshotIndex.get();
     }
 
     private Snapshot snapshotAt(long durableIndex, long previousIndex) {
@@ -308,6 +319,7 @@ public final class LogTruncator {
 
     /** Call this when a leader's snapshot has replaced the state. */
     void restored(long index) {
+        durableSnapshotIndex.accumulateAndGet(index, Math::max);
         lastRestoreIndex = index;
         lastTrimIndex = index;
         replayLimit.restored(index, applyLoop.appliedBytes());

@@ -125,8 +125,9 @@ final class RaftOutput {
         for (int i = outgoing.size() - 1; i >= 0; i--) {
             Message message = outgoing.get(i);
             switch (message.type()) {
-                case APP -> {
-                    // Raft repeats what is lost.
+                case APP, PRE_VOTE_RESP, VOTE_RESP -> {
+                    // Raft repeats what is lost. A member that may get no entries must not lead
+                    // either, because it would then never get a snapshot.
                     if (programs.withholdsEntriesFrom(message.to())) {
                         outgoing.remove(i);
                     }

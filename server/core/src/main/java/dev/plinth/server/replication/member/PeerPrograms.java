@@ -35,12 +35,12 @@ public final class PeerPrograms {
         }
     }
 
-    /** Sets whether this member, while it leads, keeps its entries from members that run etcd. */
+    /** Sets whether this member keeps its entries and its vote from members that run etcd. */
     public void withholdEntriesFromEtcd(boolean withholds) {
         withholdsEntries = withholds;
     }
 
-    /** Whether a member must get no entries for now. */
+    /** Whether a member must get no entries and no vote for now. */
     public boolean withholdsEntriesFrom(long memberId) {
         return withholdsEntries && of(memberId) == Program.ETCD;
     }

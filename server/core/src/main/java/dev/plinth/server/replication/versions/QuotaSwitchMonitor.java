@@ -12,7 +12,6 @@ import dev.plinth.server.state.apply.QuotaSwitch;
 import dev.plinth.server.state.cluster.ClusterMember;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 
 /**
@@ -36,29 +35,22 @@ public final class QuotaSwitchMonitor {
     private volatile boolean isCaughtUp;
     private boolean isLoggedAsOff;
 
-    /**
-     * Begins to react to contacts with etcd. Create it before the member connects to others.
-     *
-     * @param dropLog see {@link RefusedEntryGuard}
-     */
+    /** Begins to react to contacts with etcd. Create it before the member connects to others. */
     public QuotaSwitchMonitor(
             LocalMember member,
             QuotaSwitch quotaSwitch,
             NamespaceQuotas quotas,
             PeerPrograms programs,
             LongPredicate isConnected,
-            Consumer<Runnable> dropLog,
+            RefusedEntryGuard guard,
             Log log) {
         this.member = member;
         this.quotaSwitch = quotaSwitch;
         this.quotas = quotas;
         this.programs = programs;
         this.isConnected = isConnected;
-        this.guard = new RefusedEntryGuard(quotaSwitch, programs, dropLog, log);
+        this.guard = guard;
         this.log = log;
-        if (!quotas.isEmpty()) {
-            quotaSwitch.noteQuotas();
-        }
         programs.onEtcd(this::onEtcd);
     }
 
@@ -103,7 +95,7 @@ public final class QuotaSwitchMonitor {
                 propose(QuotaSwitch.OFF);
             }
         }
-        guard.check(!etcds.isEmpty());
+        guard.check(/* hasEtcd= */ !etcds.isEmpty(), isCaughtUp);
         logChange(etcds);
     }
 

@@ -3,61 +3,114 @@ package dev.plinth.server.replication.versions;
 import dev.plinth.server.observability.Log;
 import dev.plinth.server.replication.member.PeerPrograms;
 import dev.plinth.server.state.apply.QuotaSwitch;
+import dev.plinth.server.state.storage.DirectoryFence;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 
 /**
- * Keeps an etcd that has replaced a member from executing the entries that prefix quotas have
- * refused. The etcd gets no entries until the quotas are off and this member has dropped its log up
- * to there. It then needs a snapshot, which also undoes what it has executed from its own log.
+ * Keeps etcd from executing the entries that prefix quotas have refused. It could get them in two
+ * ways:
  *
- * <p>The cluster may need the etcd to commit the row that switches the quotas off. So the entries
- * are withheld only for a limited time. Thread-safe.
+ * <ul>
+ *   <li>From this member's files. So a mark keeps etcd from starting on them, until the quotas have
+ *       ended and a snapshot has replaced those entries.
+ *   <li>From this member as its leader. So an etcd gets no entries and no vote until the quotas
+ *       have ended and this member has dropped its log up to there. The etcd then needs a snapshot.
+ *       If the cluster cannot switch the quotas off without the etcd, it waits for the operator.
+ * </ul>
+ *
+ * <p>Thread-safe.
  */
-final class RefusedEntryGuard {
-    /** How many checks the entries are withheld at most. There are two in a second. */
-    private static final int CHECKS_MAX = 20;
+public final class RefusedEntryGuard {
+    /** After how many checks a warning says that an etcd waits. There are two in a second. */
+    private static final int CHECKS_BEFORE_WARNING = 20;
 
     private final QuotaSwitch quotaSwitch;
     private final PeerPrograms programs;
     private final Consumer<Runnable> dropLog;
+    private final LongSupplier snapshotIndex;
+    private final DirectoryFence fence;
     private final Log log;
 
-    /** The checks since an etcd has appeared. Guarded by this. */
+    /** Whether the mark is that of an earlier process, which may have stored refused entries. */
+    private volatile boolean isMarkInherited;
+
+    /** The checks since an etcd has begun to wait. Guarded by this. */
     private int checks;
 
     /**
-     * @param dropLog tries to drop all applied entries, and runs its argument if it has. It must
-     *     not block
+     * @param dropLog tries to drop all applied entries and to take a snapshot, and runs its
+     *     argument if it has. It must not block
+     * @param snapshotIndex the index of the newest snapshot from which a start would begin
      */
-    RefusedEntryGuard(
-            QuotaSwitch quotaSwitch, PeerPrograms programs, Consumer<Runnable> dropLog, Log log) {
+    public RefusedEntryGuard(
+            QuotaSwitch quotaSwitch,
+            PeerPrograms programs,
+            Consumer<Runnable> dropLog,
+            LongSupplier snapshotIndex,
+            DirectoryFence fence,
+            Log log) {
         this.quotaSwitch = quotaSwitch;
         this.programs = programs;
         this.dropLog = dropLog;
+        this.snapshotIndex = snapshotIndex;
+        this.fence = fence;
         this.log = log;
+    }
+
+    /**
+     * Begins to maintain the mark. Call this before the member applies entries or meets others.
+     *
+     * @param appliedIndex the last entry whose effects are in the database
+     */
+    public void begin(boolean hasQuotas, long appliedIndex) {
+        isMarkInherited = fence.hadAtStart(DirectoryFence.Reason.PREFIX_QUOTAS);
+        if (isMarkInherited) {
+            quotaSwitch.presumeRefusalsUpTo(appliedIndex);
+        }
+        boolean _ = quotaSwitch.noteQuotas(hasQuotas, appliedIndex);
+        quotaSwitch.onEnforcement(fence::reconcileInBackground);
+        fence.keepWhile(
+                DirectoryFence.Reason.PREFIX_QUOTAS,
+                () -> isMarkInherited || quotaSwitch.mayRefuseAfter(snapshotIndex.getAsLong()));
     }
 
     /** Call this at each contact with an etcd, before its messages reach raft. */
     synchronized void onEtcd() {
-        programs.withholdEntriesFromEtcd(quotaSwitch.mayLogHaveRefusal() && checks < CHECKS_MAX);
+        programs.withholdEntriesFromEtcd(quotaSwitch.mayLogHaveRefusal());
     }
 
-    /** Does the next step. */
-    synchronized void check(boolean hasEtcd) {
-        if (!hasEtcd || !quotaSwitch.mayLogHaveRefusal()) {
-            checks = 0;
-            return;
-        }
-        if (++checks == CHECKS_MAX) {
+    /**
+     * Does the next step.
+     *
+     * @param isCaughtUp whether the member has applied all entries of earlier processes
+     */
+    synchronized void check(boolean hasEtcd, boolean isCaughtUp) {
+        boolean isEtcdWaiting = hasEtcd && quotaSwitch.mayLogHaveRefusal();
+        programs.withholdEntriesFromEtcd(isEtcdWaiting);
+        checks = isEtcdWaiting ? checks + 1 : 0;
+        if (checks == CHECKS_BEFORE_WARNING) {
             log.warn(
-                    "the prefix quotas are not off yet, so etcd may execute writes that they have"
-                            + " refused",
+                    "etcd gets no entries until the prefix quotas are off, and that needs a quorum"
+                            + " of members that run Plinth",
                     "remedy",
-                    "compare the members' keys with plinth ctl doctor");
+                    "start the members that are down, or run Plinth in place of the etcd");
         }
-        onEtcd();
-        if (quotaSwitch.isOff() && !quotaSwitch.isPresumed()) {
+        if (isEtcdWaiting && quotaSwitch.hasEnforcementEndedForAll()) {
             dropLog.accept(this::onDropped);
+        } else if (isMarkInherited && isCaughtUp) {
+            releaseInheritedMark();
+        }
+        fence.reconcileInBackground();
+    }
+
+    /** The earlier process may have stopped between the end of the quotas and its snapshot. */
+    private void releaseInheritedMark() {
+        if (quotaSwitch.hasEnforcementEndedForAll()
+                && quotaSwitch.mayRefuseAfter(snapshotIndex.getAsLong())) {
+            dropLog.accept(this::onDropped);
+        } else {
+            isMarkInherited = false;
         }
     }
 

@@ -213,15 +213,7 @@ public final class Applier {
             // Count the refusal for the metrics.
             store.quotas().refused();
         }
-        if (!store.quotas().isEmpty()) {
-            // etcd would execute what a quota has refused. Plinth would refuse what was executed
-            // before the first row of the QuotaSwitch.
-            cluster.markDisputedEntry();
-            alarms.quotaSwitch().noteQuotas();
-        } else if (hadQuotas) {
-            // After a restart, nothing would show that the log has such entries.
-            cluster.markDisputedLog();
-        }
+        noteQuotas(hadQuotas);
         if (isRefused(result, EtcdError.NO_SPACE) && !alarms.isActive(AlarmType.NOSPACE)) {
             raiseNoSpace.run();
         }
@@ -231,6 +223,20 @@ public final class Applier {
             waiters.complete(id, result);
         }
         recorder.recordApplied(entry, result, startNanos);
+    }
+
+    private void noteQuotas(boolean hadQuotas) {
+        boolean hasQuotas = !store.quotas().isEmpty();
+        if (!hasQuotas && !hadQuotas) {
+            return;
+        }
+        // etcd would execute what a quota has refused. Plinth would refuse what was executed before
+        // the first row of the QuotaSwitch.
+        cluster.markDisputedEntry();
+        if (alarms.quotaSwitch().noteQuotas(hasQuotas, consistentIndex.getAsLong()) || !hasQuotas) {
+            // After a restart, nothing would show that the log has such entries.
+            cluster.markDisputedLog();
+        }
     }
 
     /**

@@ -28,9 +28,16 @@ public final class QuotaSwitch {
     /** No entry has this value. A member writes it only into its own database. */
     private static final ClusterRow PRESUMED_OFF = new ClusterRow(ROW, "presumed-off");
 
+    private static final long STILL_ENFORCED = Long.MAX_VALUE;
+
     private final AtomicReference<@Nullable ClusterRow> row = new AtomicReference<>();
     private volatile boolean mayProposeExcess;
     private volatile boolean mayLogHaveRefusal;
+    private volatile boolean hasQuotas;
+    private volatile Runnable onEnforcement = () -> {};
+
+    /** The last entry that a quota may have refused, or {@link #STILL_ENFORCED}. */
+    private volatile long lastEnforcedIndex;
 
     /**
      * Prepares a database that was just opened. The change becomes durable with the first
@@ -88,11 +95,47 @@ public final class QuotaSwitch {
         return row.get() == null;
     }
 
-    /** Notes that the store has quotas. If they are on, they may refuse entries of the log. */
-    public void noteQuotas() {
-        if (!mayLogHaveRefusal && !isOff()) {
-            mayLogHaveRefusal = true;
+    /** Sets what to do when quotas begin to refuse entries. It must not block. */
+    public void onEnforcement(Runnable action) {
+        onEnforcement = action;
+    }
+
+    /**
+     * Follows the store's quotas. The apply loop calls this after each change of the state.
+     *
+     * @param index no later entry was applied under the earlier state
+     * @return whether the quotas have just stopped refusing entries
+     */
+    public boolean noteQuotas(boolean exist, long index) {
+        boolean isEnforced = exist && !isOff();
+        boolean wasEnforced = lastEnforcedIndex == STILL_ENFORCED;
+        if (hasQuotas != exist) {
+            hasQuotas = exist;
         }
+        if (isEnforced && !wasEnforced) {
+            lastEnforcedIndex = STILL_ENFORCED;
+            mayLogHaveRefusal = true;
+            onEnforcement.run();
+        } else if (wasEnforced && !isEnforced) {
+            lastEnforcedIndex = index;
+        }
+        return wasEnforced && !isEnforced;
+    }
+
+    /** Notes that quotas may have refused entries up to this index, before the member started. */
+    public void presumeRefusalsUpTo(long index) {
+        lastEnforcedIndex = index;
+        mayLogHaveRefusal = true;
+    }
+
+    /** Whether quotas may have refused an entry after this index, or may still do so. */
+    public boolean mayRefuseAfter(long index) {
+        return index < lastEnforcedIndex;
+    }
+
+    /** Whether the log says that no member refuses further entries. A presumption is not enough. */
+    public boolean hasEnforcementEndedForAll() {
+        return !hasQuotas || OFF.equals(row.get());
     }
 
     /** Whether this member's log may have an entry that a quota has refused. */
@@ -100,9 +143,9 @@ public final class QuotaSwitch {
         return mayLogHaveRefusal;
     }
 
-    /** Notes that the log begins after the row that has switched the quotas off. */
+    /** Notes that the applied entries have left the log. Only for the apply loop. */
     public void noteLogDropped() {
-        mayLogHaveRefusal = !isOff();
+        mayLogHaveRefusal = lastEnforcedIndex == STILL_ENFORCED;
     }
 
     /** Whether the quotas are off on this member, but no entry has said so. */

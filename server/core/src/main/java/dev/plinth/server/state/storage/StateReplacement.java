@@ -82,6 +82,8 @@ public final class StateReplacement implements SnapshotInstaller {
         dependents.lessor().recover(fresh);
         dependents.store().restore(fresh);
         dependents.alarms().recover(fresh);
+        boolean hasQuotas = !dependents.store().quotas().isEmpty();
+        boolean _ = dependents.alarms().quotaSwitch().noteQuotas(hasQuotas, snapshot.index());
         dependents.auth().recover(fresh);
         dependents.membership().load(fresh, snapshot);
         dependents.storageVersion().reload();

@@ -13,6 +13,9 @@ import dev.plinth.api.etcdserverpb.MemberAddRequest;
 import dev.plinth.api.etcdserverpb.PutRequest;
 import dev.plinth.api.etcdserverpb.PutResponse;
 import dev.plinth.server.harness.ClusterNode;
+import dev.plinth.server.state.storage.DataDir;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,6 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 class QuotaBesideEtcdIT {
     private static final String OFF = "prefix quotas are off";
     private static final String ON = "prefix quotas are on again";
+    private static final String ETCD_WAITS = "etcd gets no entries";
 
     @TempDir private Path dir = Path.of("");
     private final List<ClusterNode> members = new ArrayList<>();
@@ -61,8 +65,10 @@ class QuotaBesideEtcdIT {
         first.process().awaitLine(ON);
         assertThatThrownBy(() -> exceedQuota(first)).hasStackTraceContaining("quota of prefix");
 
+        deleteQuotas(last);
         last.process().stop();
         last.startAgainAsEtcd().process().awaitReady();
+        put(last, "/plinth/quota//a/", "keys=1");
         exceedQuota(last);
         ClusterNode.assertSameHash(members);
         assertThat(first.revision()).isEqualTo(last.revision());
@@ -83,19 +89,92 @@ class QuotaBesideEtcdIT {
     }
 
     @Test
+    void etcdWaitsWhileTheQuotasCannotBeSwitchedOffWithoutIt() {
+        ClusterNode leader = foundWithPlinth(3);
+        List<ClusterNode> followers =
+                members.stream().filter(each -> !each.equals(leader)).toList();
+        ClusterNode replaced = followers.getFirst();
+        replaced.process().stop();
+        addRefusedEntries(leader);
+        followers.getLast().process().stop();
+
+        var _ = replaced.startAgainAsEtcd();
+        leader.process().awaitLine(ETCD_WAITS);
+        followers.getLast().startAgain().process().awaitReady();
+        replaced.process().awaitReady();
+        put(replaced, "/other", "");
+        ClusterNode.assertSameHash(members);
+    }
+
+    @Test
+    void etcdWithRefusedWritesInItsOwnLogIsNotElected() throws IOException {
+        ClusterNode leader = foundWithPlinth(3);
+        List<ClusterNode> followers =
+                members.stream().filter(each -> !each.equals(leader)).toList();
+        ClusterNode behind = followers.getFirst();
+        ClusterNode replaced = followers.getLast();
+        put(behind, "/plinth/quota//a/", "keys=1");
+        behind.process().stop();
+        addRefusedEntries(leader);
+        replaced.process().kill();
+        leader.process().kill();
+        // A member that dies before it has applied the first quota has no mark.
+        Files.delete(dir.resolve(replaced.name()).resolve(DataDir.PROXY));
+
+        var _ = replaced.startAgainAsEtcd();
+        behind.startAgain().process().awaitLine(ETCD_WAITS);
+        leader.startAgain().process().awaitReady();
+        replaced.process().awaitReady();
+        put(replaced, "/other", "");
+        ClusterNode.assertSameHash(members);
+    }
+
+    @Test
+    void etcdDoesNotStartOnALogWithRefusedWrites() {
+        ClusterNode member = foundWithPlinth(1);
+        addRefusedEntries(member);
+        long revision = member.revision();
+        member.process().kill();
+
+        member.startAgainAsEtcd().process().awaitLine("both member and proxy directories exist");
+        assertThat(member.process().awaitExit()).isNotZero();
+
+        member.startAgainAsPlinth().process().awaitReady();
+        deleteQuotas(member);
+        member.process().stop();
+        member.startAgainAsEtcd().process().awaitReady();
+        assertThat(member.revision()).isEqualTo(revision + 1);
+    }
+
+    @Test
+    void etcdJoinsASoleMemberWhoseQuotasWereDeleted() {
+        ClusterNode first = foundWithPlinth(1);
+        addRefusedEntries(first);
+        deleteQuotas(first);
+        assertJoiningEtcdGetsTheSameKeys(first);
+    }
+
+    @Test
     void etcdPassesNoRefusedWriteOnAfterTheQuotasWereDeleted() {
         ClusterNode first = foundWithPlinth(1);
         addRefusedEntries(first);
+        deleteQuotas(first);
+        first.process().stop();
+        first.startAgainAsEtcd().process().awaitReady();
+        assertJoiningEtcdGetsTheSameKeys(first);
+    }
+
+    private static void deleteQuotas(ClusterNode at) {
         var _ =
-                first.keys()
+                at.keys()
                         .deleteRange(
                                 DeleteRangeRequest.newBuilder()
                                         .setKey(ByteString.copyFromUtf8("/plinth/quota/"))
                                         .setRangeEnd(ByteString.copyFromUtf8("/plinth/quota0"))
                                         .build());
-        first.process().stop();
-        first.startAgainAsEtcd().process().awaitReady();
+    }
 
+    private void assertJoiningEtcdGetsTheSameKeys(ClusterNode first) {
         ClusterNode second = ClusterNode.etcd("m2", dir);
         members.add(second);
         var _ =

@@ -10,13 +10,20 @@ import dev.plinth.server.state.apply.ClusterRow;
 import dev.plinth.server.state.apply.QuotaSwitch;
 import dev.plinth.server.state.result.ApplyResult;
 import dev.plinth.server.state.result.ResponseBody;
+import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.state.storage.DirectoryFence;
+import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.testing.FakeMember;
 import dev.plinth.server.testing.QuietLog;
+import dev.plinth.walio.io.MemoryDisk;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -27,6 +34,19 @@ class QuotaSwitchMonitorTest {
     private final PeerPrograms programs = new PeerPrograms();
     private final Set<Long> connected = new HashSet<>(Set.of(2L, 3L));
     private final List<Runnable> drops = new ArrayList<>();
+    private final AtomicLong snapshotIndex = new AtomicLong();
+    private final MemoryDisk disk = new MemoryDisk();
+    private final MarkFile mark =
+            MarkFile.blockingOlderPrograms(
+                    disk, new DataDir(disk, Path.of("/"), /* walDir= */ null, QuietLog.create()));
+    private final RefusedEntryGuard guard =
+            new RefusedEntryGuard(
+                    quotaSwitch,
+                    programs,
+                    drops::add,
+                    snapshotIndex::get,
+                    new DirectoryFence(mark, Runnable::run, QuietLog.create()),
+                    QuietLog.create());
     private final QuotaSwitchMonitor monitor =
             new QuotaSwitchMonitor(
                     member,
@@ -34,7 +54,7 @@ class QuotaSwitchMonitorTest {
                     new NamespaceQuotas(),
                     programs,
                     connected::contains,
-                    drops::add,
+                    guard,
                     QuietLog.create());
 
     @BeforeEach
@@ -55,6 +75,7 @@ class QuotaSwitchMonitorTest {
                     Arrays.equals(proposal.entry(), QuotaSwitch.ON.entry(proposal.requestId()));
             rows.add(isOn ? QuotaSwitch.ON : QuotaSwitch.OFF);
             quotaSwitch.apply(rows.getLast());
+            boolean _ = quotaSwitch.noteQuotas(/* exist= */ true, 20);
             proposal.applied(new ApplyResult.Done(1, ResponseBody.EMPTY));
         }
         member.proposals.clear();
@@ -95,7 +116,7 @@ class QuotaSwitchMonitorTest {
     @Test
     void etcdGetsNoEntriesUntilTheQuotasAreOffAndTheLogIsDropped() {
         quotaSwitch.apply(QuotaSwitch.ON);
-        quotaSwitch.noteQuotas();
+        boolean _ = quotaSwitch.noteQuotas(/* exist= */ true, 10);
         programs.record(3, Program.ETCD);
         assertThat(programs.withholdsEntriesFrom(3)).isTrue();
         assertThat(programs.withholdsEntriesFrom(2)).isFalse();
@@ -112,19 +133,65 @@ class QuotaSwitchMonitorTest {
     }
 
     @Test
-    void etcdGetsEntriesAtOnceWithoutQuotas_andInTheEndIfNothingIsCommittedWithoutIt() {
+    void etcdGetsEntriesAtOnceWithoutQuotas_andNeverWhileTheyAreOn() {
         quotaSwitch.apply(QuotaSwitch.ON);
         programs.record(3, Program.ETCD);
         assertThat(programs.withholdsEntriesFrom(3)).isFalse();
 
-        quotaSwitch.noteQuotas();
-        for (int i = 0; i < 20; i++) {
+        boolean _ = quotaSwitch.noteQuotas(/* exist= */ true, 10);
+        for (int i = 0; i < 100; i++) {
             programs.record(3, Program.ETCD);
-            assertThat(programs.withholdsEntriesFrom(3)).isTrue();
             monitor.check();
+            assertThat(programs.withholdsEntriesFrom(3)).isTrue();
         }
+        assertThat(drops).isEmpty();
+    }
+
+    @Test
+    void etcdNeedsNoRowOnceTheQuotasAreDeleted() {
+        quotaSwitch.apply(QuotaSwitch.ON);
+        boolean _ = quotaSwitch.noteQuotas(/* exist= */ true, 10);
+        boolean _ = quotaSwitch.noteQuotas(/* exist= */ false, 20);
         programs.record(3, Program.ETCD);
+        assertThat(programs.withholdsEntriesFrom(3)).isTrue();
+
+        monitor.check();
+        drops.removeFirst().run();
         assertThat(programs.withholdsEntriesFrom(3)).isFalse();
+    }
+
+    @Test
+    void directoryIsMarkedFromTheFirstQuotaUntilASnapshotFollowsTheLast() throws IOException {
+        guard.begin(/* hasQuotas= */ false, 5);
+        assertThat(mark.isSet()).isFalse();
+        boolean _ = quotaSwitch.noteQuotas(/* exist= */ true, 10);
+        assertThat(mark.text()).contains("prefix quotas");
+
+        assertThat(quotaSwitch.noteQuotas(/* exist= */ false, 20)).isTrue();
+        snapshotIndex.set(19);
+        monitor.check();
+        assertThat(mark.isSet()).isTrue();
+        snapshotIndex.set(20);
+        monitor.check();
+        assertThat(mark.isSet()).isFalse();
+    }
+
+    @Test
+    void markOfAnEarlierProcessStaysUntilTheMemberHasCaughtUpAndTakenASnapshot()
+            throws IOException {
+        new DirectoryFence(mark, Runnable::run, QuietLog.create())
+                .keepWhile(DirectoryFence.Reason.PREFIX_QUOTAS, () -> true);
+        guard.begin(/* hasQuotas= */ false, 20);
+        monitor.check();
+        assertThat(drops).isEmpty();
+
+        monitor.markCaughtUp();
+        monitor.check();
+        drops.removeFirst().run();
+        assertThat(mark.isSet()).isTrue();
+        snapshotIndex.set(21);
+        monitor.check();
+        assertThat(mark.isSet()).isFalse();
     }
 
     @Test
