@@ -7,6 +7,7 @@ import dev.plinth.keyspaces.catalog.StoredCatalog;
 import dev.plinth.server.files.AbsolutePath;
 import dev.plinth.server.observability.SafeText;
 import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.state.storage.DirectoryFence;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -88,11 +89,22 @@ public final class RestoredAccessReport {
      */
     public static @Nullable String tenantsOfMovedDirectory(Path dataDir) {
         for (Path moved : movedDirectories(dataDir)) {
-            if (Files.isRegularFile(moved.resolve(DataDir.PROXY))) {
+            if (isMarkOfTenants(moved.resolve(DataDir.PROXY))) {
                 return "the cluster in " + SafeText.of(moved.toString()) + " has kept them out";
             }
         }
         return null;
+    }
+
+    private static boolean isMarkOfTenants(Path file) {
+        try {
+            return Files.isRegularFile(file)
+                    && DirectoryFence.parse(Files.readString(file))
+                            .contains(DirectoryFence.Reason.TENANTS);
+        } catch (IOException _) {
+            // A file that cannot be read may be such a mark.
+            return true;
+        }
     }
 
     /** Operators move the former data directory aside, usually by adding a suffix to its name. */

@@ -18,6 +18,8 @@ import dev.plinth.raft.HardState;
 import dev.plinth.server.config.CompatVersion;
 import dev.plinth.server.state.apply.AlarmStore;
 import dev.plinth.server.state.storage.DataDir;
+import dev.plinth.server.state.storage.DirectoryFence;
+import dev.plinth.server.state.storage.MarkFile;
 import dev.plinth.server.state.storage.RestoredDatabase;
 import dev.plinth.server.state.storage.WalEntryLog;
 import dev.plinth.server.state.storage.WalFiles;
@@ -327,6 +329,17 @@ class SnapshotRestoreTest {
         assertThat(restore("snapshot.db --data-dir=dat --main-admit-all")).isZero();
         assertThat(restore("snapshot.db --data-dir=b --main-admit-all --main-client-name=a"))
                 .isNotZero();
+    }
+
+    @Test
+    void prefixQuotasOfTheOldDirectoryNeedNoDecision() throws IOException {
+        Files.createDirectory(folder.resolve("data.old"));
+        MarkFile mark = MarkFile.blockingOlderPrograms(new LinuxDisk(), dataDir("data.old"));
+        new DirectoryFence(mark, Runnable::run, new CapturedLog().log())
+                .keepWhile(DirectoryFence.Reason.PREFIX_QUOTAS, () -> true);
+
+        assertThat(mark.path()).exists();
+        assertThat(restore("snapshot.db --data-dir=data")).isZero();
     }
 
     /** Scripts wait for etcdutl's last line. */

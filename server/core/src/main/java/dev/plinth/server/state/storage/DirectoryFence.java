@@ -35,7 +35,7 @@ public final class DirectoryFence implements AutoCloseable {
                 This file keeps etcd from starting on this directory, because etcd would carry out the writes
                 that prefix quotas have refused. To allow etcd, start Plinth again, and run
                   plinth ctl del --prefix /plinth/quota/
-                The member then deletes this file.\
+                The member then deletes this file. Plinth up to 0.4.0 needs only that you delete it.\
                 """);
 
         private final String text;
@@ -89,9 +89,9 @@ public final class DirectoryFence implements AutoCloseable {
         return reasons;
     }
 
-    /** Release 0.5.0 does not read the text, and takes every file for one of tenants. */
-    private static Set<Reason> parse(String text) {
-        if (text.equals(Reason.PREFIX_QUOTAS.text)) {
+    /** Returns the reasons in a mark file's text. An unknown text counts as one about tenants. */
+    public static Set<Reason> parse(String text) {
+        if (text.strip().equals(Reason.PREFIX_QUOTAS.text)) {
             return Set.of(Reason.PREFIX_QUOTAS);
         }
         return text.contains(Reason.PREFIX_QUOTAS.text)
