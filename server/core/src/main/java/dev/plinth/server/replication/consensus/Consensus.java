@@ -41,6 +41,7 @@ import dev.plinth.server.timeline.SlowSyncs;
 import dev.plinth.server.timeline.Timeline;
 import dev.plinth.walio.io.Clock;
 import java.util.List;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -469,12 +470,14 @@ public final class Consensus implements AutoCloseable {
 
     /**
      * Asks the apply loop to drop the entries that it has applied, so that a follower that lacks
-     * one gets a snapshot. Repeat the call unless {@code onDropped} has run. Any thread.
+     * one gets a snapshot. {@code onDropped} gets the index of the last one. Repeat the call unless
+     * it has run. Any thread.
      */
-    public void dropAppliedEntries(Runnable onDropped) {
+    public void dropAppliedEntries(LongConsumer onDropped) {
         applyLoop.runBetweenEntries(() -> {
-            if (logTruncator.dropApplied(applied.get(), raftLoop.raftAppliedIndex())) {
-                onDropped.run();
+            long index = logTruncator.dropApplied(applied.get(), raftLoop.raftAppliedIndex());
+            if (index > 0) {
+                onDropped.accept(index);
             }
         });
     }

@@ -298,15 +298,16 @@ public final class LogTruncator {
 
     /**
      * Makes raft send a snapshot to each follower that lacks an applied entry, also after a
-     * restart. Returns false if raft still needs one of them. The next call then drops those of
-     * this one, because under load raft's applied index always lags.
+     * restart. Returns the index of the last dropped entry, or 0 if raft still needs one of them.
+     * The next call then drops those of this one, because under load raft's applied index always
+     * lags.
      */
-    boolean dropApplied(long appliedIndex, long raftAppliedIndex) {
+    long dropApplied(long appliedIndex, long raftAppliedIndex) {
         long index = pendingDropIndex == 0 ? appliedIndex : pendingDropIndex;
         if (index > lastRestoreIndex) {
             if (index > raftAppliedIndex) {
                 pendingDropIndex = index;
-                return false;
+                return 0;
             }
             compact(index, appliedIndex);
             tieredStorage.raiseFloor(index);
@@ -314,7 +315,7 @@ public final class LogTruncator {
             applyLoop.checkpoint();
         }
         pendingDropIndex = 0;
-        return true;
+        return Math.max(index, lastRestoreIndex);
     }
 
     /** Call this when a leader's snapshot has replaced the state. */

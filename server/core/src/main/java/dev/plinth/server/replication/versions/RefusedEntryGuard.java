@@ -5,6 +5,7 @@ import dev.plinth.server.replication.member.PeerPrograms;
 import dev.plinth.server.state.apply.QuotaSwitch;
 import dev.plinth.server.state.storage.DirectoryFence;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 
 /**
@@ -27,7 +28,7 @@ public final class RefusedEntryGuard {
 
     private final QuotaSwitch quotaSwitch;
     private final PeerPrograms programs;
-    private final Consumer<Runnable> dropLog;
+    private final Consumer<LongConsumer> dropLog;
     private final LongSupplier snapshotIndex;
     private final DirectoryFence fence;
     private final Log log;
@@ -39,14 +40,14 @@ public final class RefusedEntryGuard {
     private int checks;
 
     /**
-     * @param dropLog tries to drop all applied entries and to take a snapshot, and runs its
-     *     argument if it has. It must not block
+     * @param dropLog tries to drop all applied entries and to take a snapshot, and then gives its
+     *     argument the index of the last one. It must not block
      * @param snapshotIndex the index of the newest snapshot from which a start would begin
      */
     public RefusedEntryGuard(
             QuotaSwitch quotaSwitch,
             PeerPrograms programs,
-            Consumer<Runnable> dropLog,
+            Consumer<LongConsumer> dropLog,
             LongSupplier snapshotIndex,
             DirectoryFence fence,
             Log log) {
@@ -87,7 +88,9 @@ public final class RefusedEntryGuard {
      */
     synchronized void check(boolean hasEtcd, boolean isCaughtUp) {
         boolean isEtcdWaiting = hasEtcd && quotaSwitch.mayLogHaveRefusal();
-        programs.withholdEntriesFromEtcd(isEtcdWaiting);
+        if (hasEtcd) {
+            onEtcd();
+        }
         checks = isEtcdWaiting ? checks + 1 : 0;
         if (checks == CHECKS_BEFORE_WARNING) {
             log.warn(
@@ -114,8 +117,8 @@ public final class RefusedEntryGuard {
         }
     }
 
-    private synchronized void onDropped() {
-        quotaSwitch.noteLogDropped();
+    private synchronized void onDropped(long index) {
+        quotaSwitch.noteLogDropped(index);
         onEtcd();
     }
 }

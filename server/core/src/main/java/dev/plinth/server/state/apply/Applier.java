@@ -197,6 +197,9 @@ public final class Applier {
         if (!mayHoldResult) {
             waiters.releaseHeldResults();
         }
+        if (entry.saysQuotasAreOn() && alarms.quotaSwitch().isPresumed()) {
+            writeRow(QuotaSwitch.ON);
+        }
         boolean hadQuotas = !store.quotas().isEmpty();
         long startNanos = recorder.now();
         ApplyResult result;
@@ -223,6 +226,11 @@ public final class Applier {
             waiters.complete(id, result);
         }
         recorder.recordApplied(entry, result, startNanos);
+    }
+
+    private void writeRow(ClusterRow row) {
+        cluster.setRow(row);
+        alarms.quotaSwitch().apply(row);
     }
 
     private void noteQuotas(boolean hadQuotas) {
@@ -507,8 +515,7 @@ public final class Applier {
         }
         ClusterRow row = entry.clusterRow();
         if (row != null) {
-            cluster.setRow(row);
-            alarms.quotaSwitch().apply(row);
+            writeRow(row);
         }
         int type = request.getAlarmValue();
         AlarmResponse.Builder response = AlarmResponse.newBuilder();

@@ -45,6 +45,7 @@ public final class EntryReader {
     private int bodyLength;
     private @Nullable ByteString extensionChange;
     private @Nullable ClusterRow clusterRow;
+    private boolean saysQuotasAreOn;
 
     /**
      * Reads an entry.
@@ -59,6 +60,7 @@ public final class EntryReader {
         requestField = 0;
         extensionChange = null;
         clusterRow = null;
+        saysQuotasAreOn = false;
         long legacyId = 0;
         CodedInputStream in = CodedInputStream.newInstance(array, offset, length);
         try {
@@ -76,6 +78,8 @@ public final class EntryReader {
                     extensionChange = in.readBytes();
                 } else if (number == ClusterRow.FIELD && delimited) {
                     clusterRow = ClusterRow.parse(in.readBytes());
+                } else if (number == EntryWriter.QUOTAS_ON_FIELD && !delimited) {
+                    saysQuotasAreOn = in.readBool();
                 } else if (delimited) {
                     requestField = number;
                     bodyLength = in.readRawVarint32();
@@ -176,6 +180,11 @@ public final class EntryReader {
     /** The row that the entry writes; null if it writes none. */
     @Nullable ClusterRow clusterRow() {
         return clusterRow;
+    }
+
+    /** Whether the entry's proposer was enforcing prefix quotas. */
+    boolean saysQuotasAreOn() {
+        return saysQuotasAreOn;
     }
 
     /** The array that contains the entry. */

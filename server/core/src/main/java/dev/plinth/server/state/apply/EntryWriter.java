@@ -43,6 +43,12 @@ public final class EntryWriter {
 
     private static final int HEADER_FIELD = InternalRaftRequest.HEADER_FIELD_NUMBER;
 
+    /** The number of the extra field that says that the proposer enforces prefix quotas. */
+    static final int QUOTAS_ON_FIELD = ClusterRow.FIELD + 1;
+
+    /** The bytes that {@link #appendQuotasOn} adds. */
+    public static final int QUOTAS_ON_BYTES = WireFields.numberSize(QUOTAS_ON_FIELD, 1);
+
     private EntryWriter() {}
 
     /**
@@ -57,7 +63,7 @@ public final class EntryWriter {
         if (field >= HEADER_FIELD) {
             throw new IllegalArgumentException("field " + field + " comes after the header");
         }
-        int spare = hasUser ? USER_HEADER_BYTES : ID_ONLY_HEADER_BYTES;
+        int spare = (hasUser ? USER_HEADER_BYTES : ID_ONLY_HEADER_BYTES) + QUOTAS_ON_BYTES;
         byte[] array = new byte[bodyOffset(field, bodyLength) + bodyLength + spare];
         var _ = WireFields.putTagAndLength(array, 0, field, bodyLength);
         return array;
@@ -108,6 +114,17 @@ public final class EntryWriter {
         var _ =
                 WireFields.putNumber(
                         entry, at, RequestHeader.AUTH_REVISION_FIELD_NUMBER, caller.authRevision());
+        return entry;
+    }
+
+    /**
+     * Adds a field that says that the proposer enforces prefix quotas; see {@link QuotaSwitch}.
+     * etcd and Plinth up to 0.5.0 skip it. Returns the same array, unless the field does not fit.
+     */
+    public static byte[] appendQuotasOn(byte[] array, int entryLength) {
+        int length = entryLength + QUOTAS_ON_BYTES;
+        byte[] entry = length <= array.length ? array : Arrays.copyOf(array, length);
+        var _ = WireFields.putNumber(entry, entryLength, QUOTAS_ON_FIELD, 1);
         return entry;
     }
 

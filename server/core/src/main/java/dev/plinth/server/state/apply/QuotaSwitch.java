@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  * <p>etcd skips that row. So a member <em>presumes</em> that the quotas are off if etcd has written
  * its database, or if it meets an etcd before it has the row. A wrong presumption matters only for
  * writes that race for the last room of a quota, because the member that receives a write checks it
- * before it proposes it. The next row ends the presumption.
+ * before it proposes it. The next row ends the presumption. So does a write whose entry says that
+ * its proposer enforces quotas, and this comes in time for the writes that race.
  *
  * <p>The apply loop applies the rows. Any thread may call the other methods.
  */
@@ -143,9 +144,9 @@ public final class QuotaSwitch {
         return mayLogHaveRefusal;
     }
 
-    /** Notes that the applied entries have left the log. Only for the apply loop. */
-    public void noteLogDropped() {
-        mayLogHaveRefusal = lastEnforcedIndex == STILL_ENFORCED;
+    /** Notes that the entries up to an index have left the log. Only for the apply loop. */
+    public void noteLogDropped(long index) {
+        mayLogHaveRefusal = mayRefuseAfter(index);
     }
 
     /** Whether the quotas are off on this member, but no entry has said so. */

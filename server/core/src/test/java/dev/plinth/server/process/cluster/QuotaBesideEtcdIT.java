@@ -24,6 +24,8 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Members change between the real etcd and Plinth while clients write beyond a prefix quota. */
 class QuotaBesideEtcdIT {
@@ -88,8 +90,9 @@ class QuotaBesideEtcdIT {
         ClusterNode.assertSameHash(members);
     }
 
-    @Test
-    void etcdWaitsWhileTheQuotasCannotBeSwitchedOffWithoutIt() {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void etcdWaitsUntilPlinthHasAQuorum(boolean isEtcdReplacedAgain) {
         ClusterNode leader = foundWithPlinth(3);
         List<ClusterNode> followers =
                 members.stream().filter(each -> !each.equals(leader)).toList();
@@ -100,6 +103,10 @@ class QuotaBesideEtcdIT {
 
         var _ = replaced.startAgainAsEtcd();
         leader.process().awaitLine(ETCD_WAITS);
+        if (isEtcdReplacedAgain) {
+            replaced.process().kill();
+            replaced.startAgainAsPlinth().process().awaitReady();
+        }
         followers.getLast().startAgain().process().awaitReady();
         replaced.process().awaitReady();
         put(replaced, "/other", "");

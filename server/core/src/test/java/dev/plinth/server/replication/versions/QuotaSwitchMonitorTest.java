@@ -24,6 +24,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -33,7 +34,7 @@ class QuotaSwitchMonitorTest {
     private final QuotaSwitch quotaSwitch = new QuotaSwitch();
     private final PeerPrograms programs = new PeerPrograms();
     private final Set<Long> connected = new HashSet<>(Set.of(2L, 3L));
-    private final List<Runnable> drops = new ArrayList<>();
+    private final List<LongConsumer> drops = new ArrayList<>();
     private final AtomicLong snapshotIndex = new AtomicLong();
     private final MemoryDisk disk = new MemoryDisk();
     private final MarkFile mark =
@@ -125,7 +126,7 @@ class QuotaSwitchMonitorTest {
 
         monitor.check();
         assertThat(programs.withholdsEntriesFrom(3)).isTrue();
-        drops.removeFirst().run();
+        drops.removeFirst().accept(20);
         programs.record(3, Program.ETCD);
         monitor.check();
         assertThat(programs.withholdsEntriesFrom(3)).isFalse();
@@ -156,7 +157,10 @@ class QuotaSwitchMonitorTest {
         assertThat(programs.withholdsEntriesFrom(3)).isTrue();
 
         monitor.check();
-        drops.removeFirst().run();
+        drops.removeFirst().accept(19);
+        assertThat(programs.withholdsEntriesFrom(3)).isTrue();
+        monitor.check();
+        drops.removeFirst().accept(20);
         assertThat(programs.withholdsEntriesFrom(3)).isFalse();
     }
 
@@ -187,7 +191,7 @@ class QuotaSwitchMonitorTest {
 
         monitor.markCaughtUp();
         monitor.check();
-        drops.removeFirst().run();
+        drops.removeFirst().accept(20);
         assertThat(mark.isSet()).isTrue();
         snapshotIndex.set(21);
         monitor.check();

@@ -125,6 +125,10 @@ public final class Admission {
         return auth.isEnabled();
     }
 
+    boolean enforcesPrefixQuotas(KvCall call) {
+        return checks.enforcesPrefixQuotas(call);
+    }
+
     int txnOperationsMax() {
         return txnOperationsMax;
     }

@@ -18,6 +18,7 @@ import dev.plinth.server.clients.policy.ClientPolicy;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.state.apply.BackendQuota;
 import dev.plinth.server.state.apply.NamespaceCheck;
+import dev.plinth.server.state.apply.QuotaSwitch;
 import dev.plinth.server.state.apply.RequestValidator;
 import dev.plinth.server.state.apply.SimpleWrite;
 import dev.plinth.server.state.apply.TxnExecutor;
@@ -42,6 +43,7 @@ final class AdmissionChecks {
     private final RequestValidator validator;
     private final RequestRights rights;
     private final OldMemberCheck oldMembers;
+    private final QuotaSwitch quotaSwitch;
     private final NamespaceCheck prefixQuotas;
 
     AdmissionChecks(
@@ -54,9 +56,13 @@ final class AdmissionChecks {
         this.validator = new RequestValidator(context.limits().txnOperationsMax());
         this.rights = new RequestRights(context.state().auth(), store.lessor());
         this.oldMembers = new OldMemberCheck(context.state(), rights, executor);
-        this.prefixQuotas =
-                new NamespaceCheck(
-                        store.quotas(), context.state().alarms().quotaSwitch()::proposesExcess);
+        this.quotaSwitch = context.state().alarms().quotaSwitch();
+        this.prefixQuotas = new NamespaceCheck(store.quotas(), quotaSwitch::proposesExcess);
+    }
+
+    /** Whether this member enforces prefix quotas, or will once it has applied this write. */
+    boolean enforcesPrefixQuotas(KvCall call) {
+        return (call.addsPrefixQuota || !store.quotas().isEmpty()) && !quotaSwitch.isOff();
     }
 
     void checkPreconditions(KvCall call) throws RefusedException {
@@ -96,6 +102,7 @@ final class AdmissionChecks {
 
     private void reservePrefixQuotas(KvCall call, long bytes) throws RefusedException {
         if (bytes > 0) {
+            call.addsPrefixQuota = true;
             call.permit().whenClosed(policy.reservePrefixQuotas(bytes));
         }
     }

@@ -101,6 +101,9 @@ public final class KvCall extends UnaryCall
     /** Whether this is a transaction with more than {@link Admission#SHORT_TXN_OPERATIONS}. */
     boolean hasManyOperations;
 
+    /** Whether this write may add a prefix quota. */
+    boolean addsPrefixQuota;
+
     /** Whether the call has waited for its token before it was decoded. */
     boolean hasWaitedForLogin;
 
@@ -460,6 +463,10 @@ public final class KvCall extends UnaryCall
         requestId = id;
         entryLength = EntryWriter.length(offset + length, id, caller);
         array = EntryWriter.appendHeader(array, offset + length, id, caller);
+        if (admission.enforcesPrefixQuotas(this)) {
+            array = EntryWriter.appendQuotasOn(array, entryLength);
+            entryLength += EntryWriter.QUOTAS_ON_BYTES;
+        }
         // Drops the decoded request. Each young garbage collection would have to copy it while the
         // call waits for the log.
         message = null;
