@@ -348,6 +348,9 @@ final class TortureRound {
             FaultRunner faults =
                     new FaultRunner(
                             cluster, keyspaces, faultLog, violations, this::now, progress, end);
+            if (stores.stream().anyMatch(each -> each.traffic().overloads())) {
+                faults.expectOverload();
+            }
             faults.run(plan.faults(), begin);
             long left = end - now();
             if (left > 0) {

@@ -19,6 +19,10 @@ record TakeOverRun(TortureMember member, Process oldProcess, Process newProcess)
      */
     static final String[] FLAGS = {"--take-over", "--warm-up=false"};
 
+    /** What the new process logs when it has killed the old one. */
+    static final String KILLED_OLD = "take-over: the old process has not stopped in time";
+
+    private static final String FAILED_WITHOUT_OLD = "failed, and the old process has ended";
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
     private static final long POLL_MILLIS = 10;
 
@@ -84,8 +88,12 @@ record TakeOverRun(TortureMember member, Process oldProcess, Process newProcess)
     }
 
     private boolean hasNewProcessGoneOnAlone() {
-        return hasNewProcessLogged("no process")
-                || hasNewProcessLogged("failed, and the old process has ended");
+        return hasNewProcessLogged("no process") || hasNewProcessLogged(FAILED_WITHOUT_OLD);
+    }
+
+    /** Whether the new process has killed the old one, which took too long to stop. */
+    boolean hasNewProcessKilledOld() {
+        return member.hasLogged(KILLED_OLD);
     }
 
     private boolean hasNewProcessLogged(String step) {
@@ -93,7 +101,8 @@ record TakeOverRun(TortureMember member, Process oldProcess, Process newProcess)
     }
 
     /**
-     * Waits until {@code isDone} holds, and fails if {@code actor} exits first or takes too long.
+     * Waits until {@code isDone} holds, and fails if {@code actor} exits first, gives up or takes
+     * too long.
      *
      * @param what completes the sentence "the process did not ..."
      */
@@ -101,10 +110,12 @@ record TakeOverRun(TortureMember member, Process oldProcess, Process newProcess)
             throws IOException, InterruptedException {
         long start = System.nanoTime();
         while (!isDone.getAsBoolean()) {
-            boolean hasExitedOrTimedOut =
-                    !actor.isAlive() || System.nanoTime() - start > TIMEOUT.toNanos();
+            boolean isHopeless =
+                    !actor.isAlive()
+                            || (hasNewProcessKilledOld() && hasNewProcessLogged(FAILED_WITHOUT_OLD))
+                            || System.nanoTime() - start > TIMEOUT.toNanos();
             // Test again, because the process may have written the line just before its end.
-            if (hasExitedOrTimedOut && !isDone.getAsBoolean()) {
+            if (isHopeless && !isDone.getAsBoolean()) {
                 String which = actor.equals(oldProcess) ? "old" : "new";
                 throw failure("the " + which + " process did not " + what);
             }

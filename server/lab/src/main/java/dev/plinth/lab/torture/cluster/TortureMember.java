@@ -304,6 +304,11 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         Process survivor = run.oldProcess();
         try {
             survivor = run.awaitSurvivor(kill);
+        } catch (IOException e) {
+            if (run.hasNewProcessKilledOld() && run.newProcess().isAlive()) {
+                survivor = run.newProcess();
+            }
+            throw e;
         } finally {
             boolean isOld = survivor.equals(run.oldProcess());
             if (isOld) {
@@ -336,14 +341,17 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
             // left.
             boolean hasHandedOver =
                     mayHaveHandedOver && ended.exitValue() == 0 && hasLogged("hand-over: complete");
-            // The round killed the process just after it had refused its successor.
-            boolean wasKilledAfterRefusal =
+            // The round killed the process just after it had refused its successor. Or the
+            // successor
+            // killed it, and the round then killed the successor.
+            boolean wasKilledInTakeOver =
                     mayHaveHandedOver
                             && ended.exitValue() == EXIT_KILLED
-                            && hasLogged("take-over: refused");
+                            && (hasLogged("take-over: refused")
+                                    || hasLogged(TakeOverRun.KILLED_OLD));
             if (isOutOfSpace
                     || hasHandedOver
-                    || wasKilledAfterRefusal
+                    || wasKilledInTakeOver
                     || CANNOT_JOIN_YET.stream().anyMatch(this::hasLogged)) {
                 try {
                     startAgain();

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
@@ -37,6 +38,7 @@ public final class FaultRunner {
     private final Consumer<String> progress;
     private final long roundEndNanos;
     private final List<Thread> threads = new ArrayList<>();
+    private volatile boolean isOverloaded;
 
     /**
      * Lets only one fault at a time destroy data, because the cluster may lose its majority if two
@@ -67,6 +69,11 @@ public final class FaultRunner {
         this.clock = clock;
         this.progress = progress;
         this.roundEndNanos = roundEndNanos;
+    }
+
+    /** Notes that the round's traffic overloads the members on purpose. */
+    public void expectOverload() {
+        isOverloaded = true;
     }
 
     /**
@@ -312,7 +319,10 @@ public final class FaultRunner {
         }
     }
 
-    /** Accepts a refusal that another fault explains. The old process must then go on serving. */
+    /**
+     * Accepts a refusal or a delay that another fault or an overload explains. The process that is
+     * left must then serve.
+     */
     private void takeOver(Fault fault, TortureMember victim)
             throws IOException, InterruptedException {
         long begin = clock.getAsLong();
@@ -320,11 +330,16 @@ public final class FaultRunner {
             victim.takeOver(fault.kind() == Fault.Kind.TAKE_OVER ? null : takeOverKillOf(fault));
         } catch (IOException e) {
             long end = clock.getAsLong();
-            FaultLog.Disturbance cause =
+            boolean isSlow = TakeOverRefusals.wasTooSlow(victim::hasLogged);
+            String cause =
                     TakeOverRefusals.findCause(
                                     victim.name(), victim::hasLogged, begin, end, faultLog.all())
+                            .map(each -> each.kind().cliName())
+                            .or(() ->
+                                    Optional.of("the overload").filter(_ -> isSlow && isOverloaded))
                             .orElseThrow(() -> e);
-            report(end, victim + " refused its take-over because of " + cause.kind().cliName());
+            String outcome = isSlow ? " was too slow for" : " refused";
+            report(end, victim + outcome + " its take-over because of " + cause);
         }
     }
 

@@ -36,17 +36,22 @@ public final class TakeOverRefusals {
         // The proxy of a member that is down accepts connections and closes them. To the new
         // process, that looks like a failed handshake.
         boolean namesPeers = isRefused && hasLogged.test("cannot talk to a majority");
-        boolean namesQuorum =
-                hasLogged.test("take-over: failed")
-                        && hasLogged.test("the old process had a quorum");
+        boolean isSlow = wasTooSlow(hasLogged);
         return faults.stream()
                 .filter(fault -> fault.begin() <= end)
                 .filter(fault ->
                         (namesBackup && stopsBackup(fault, begin))
-                                || ((namesDisk || namesQuorum) && stallsDisk(fault, member, begin))
-                                || ((namesPeers || namesQuorum) && hitsPeer(fault, member, begin))
-                                || (namesQuorum && slowsLinks(fault, begin)))
+                                || ((namesDisk || isSlow) && stallsDisk(fault, member, begin))
+                                || ((namesPeers || isSlow) && hitsPeer(fault, member, begin))
+                                || (isSlow && slowsLinks(fault, begin)))
                 .findFirst();
+    }
+
+    /** Whether the old process did not stop in time, or the new one did not serve in time. */
+    static boolean wasTooSlow(Predicate<String> hasLogged) {
+        return hasLogged.test("take-over: the old process has not stopped in time")
+                || (hasLogged.test("take-over: failed")
+                        && hasLogged.test("the old process had a quorum"));
     }
 
     private static boolean stopsBackup(Disturbance fault, long since) {

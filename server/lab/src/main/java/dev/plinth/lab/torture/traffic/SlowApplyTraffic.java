@@ -47,6 +47,11 @@ final class SlowApplyTraffic implements Traffic {
         return caller.putWithTrueConditions(key, ALWAYS_TRUE, Put.of(Bytes.of(key), ballast));
     }
 
+    @Override
+    public boolean overloads() {
+        return true;
+    }
+
     /**
      * Stops the writes. A client that gives up leaves its transaction in the log and sends the next
      * one. On a slow machine, the backlog therefore grows for as long as clients write, and no

@@ -12,6 +12,11 @@ public interface Traffic extends AutoCloseable {
      */
     boolean step(RecordingClient caller) throws InterruptedException;
 
+    /** Whether this traffic asks for more than the members can do, on purpose. */
+    default boolean overloads() {
+        return false;
+    }
+
     /**
      * Tells a traffic that overloads the members to stop doing so. It is called when the round's
      * time is up. The clients still go on until the last member has recovered.

@@ -15,17 +15,19 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * A member that exits on its own. Its program is a shell that waits until the test opens a pipe,
- * complains about a full disk, prints a long stack trace as etcd does, and exits. It refuses every
- * take-over.
+ * complains about a full disk, prints a long stack trace as etcd does, and exits. It refuses a
+ * take-over, unless the test has written the lines of another one into a file.
  */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class TortureMemberTest {
     private static final String SCRIPT =
             """
-            case "$*" in *--take-over*) echo take-over: refused; exit 1 ;; esac
+            case "$*" in *--take-over*) [ -f "$0.sh" ] || { echo take-over: refused; exit 1; }; . "$0.sh" ;; esac
             read line <"$0"; echo no space left on device; seq 100; : >"$0.done"; exit 1
             """;
 
@@ -91,6 +93,25 @@ class TortureMemberTest {
         var _ = old.onExit().join();
         letProcessExit();
         assertThat(death.join()).contains("exit code 1", "100");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"complete", "failed, and the old process has ended; going on"})
+    void keepsANewProcessThatHasKilledTheOldOne(String outcome) throws IOException {
+        long oldPid = member.pid();
+        Files.writeString(
+                Path.of(pipe + ".sh"),
+                """
+                kill -9 %d
+                echo 'take-over: the old process has not stopped in time, and was killed'
+                echo 'take-over: %s'
+                """
+                        .formatted(oldPid, outcome));
+
+        assertThatIOException().isThrownBy(() -> member.takeOver(null));
+        assertThat(member.pid()).isNotEqualTo(oldPid);
+        assertThat(ProcessHandle.of(member.pid()).map(ProcessHandle::isAlive)).contains(true);
+        assertThat(death).isNotDone();
     }
 
     @Test

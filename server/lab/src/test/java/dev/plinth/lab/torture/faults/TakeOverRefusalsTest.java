@@ -58,6 +58,13 @@ final class TakeOverRefusalsTest {
     }
 
     @Test
+    void aSlowLinkExplainsThatTheOldProcessStopsLate() {
+        String late = "take-over: the old process has not stopped in time, and was killed";
+        assertThat(explains(late, Fault.Kind.SLOW_NETWORK, "m2", 31)).isTrue();
+        assertThat(explains(late, Fault.Kind.BACKUP_OUTAGE, "m2", 31)).isFalse();
+    }
+
+    @Test
     void aLaterFaultExplainsNothing() {
         Disturbance kill = new Disturbance("m2", "kill", Fault.Kind.KILL, 3, 4, 4);
         assertThat(TakeOverRefusals.findCause("m1", PEERS::contains, 1, 2, List.of(kill)))
