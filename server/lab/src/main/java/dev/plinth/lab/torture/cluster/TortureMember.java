@@ -342,8 +342,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
             boolean hasHandedOver =
                     mayHaveHandedOver && ended.exitValue() == 0 && hasLogged("hand-over: complete");
             // The round killed the process just after it had refused its successor. Or the
-            // successor
-            // killed it, and the round then killed the successor.
+            // successor killed it, and the round then killed the successor.
             boolean wasKilledInTakeOver =
                     mayHaveHandedOver
                             && ended.exitValue() == EXIT_KILLED
