@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("gate")
 class DifferentialIT {
     private static final int OPERATIONS =
-            Integer.getInteger("plinth.differential.operations", 1_500);
+            Integer.getInteger("plinth.differential.operations", Sizes.of(600, 1_500));
     private static final long SEED = Long.getLong("plinth.differential.seed", 20_260_101L);
 
     private static final int EVENTS_EVERY = 100;

@@ -23,6 +23,7 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -179,6 +180,7 @@ class KeyspaceSimulationTest {
         ServerSimulationCampaign.usualLog();
     }
 
+    @Tag("slow")
     @Test
     void keyspacesComeAndGoAndLoseNothing() {
         SortedMap<String, Integer> counts = new TreeMap<>();

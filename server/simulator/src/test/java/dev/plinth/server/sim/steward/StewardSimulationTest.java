@@ -33,6 +33,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -216,6 +217,7 @@ class StewardSimulationTest {
         return steps;
     }
 
+    @Tag("slow")
     @Test
     void repairOnMachinesEndsAlthoughItsHelperFails() {
         int seeds = Math.ceilDiv(SEEDS, 2);
@@ -234,6 +236,7 @@ class StewardSimulationTest {
         assertThat(seen).containsAll(wanted);
     }
 
+    @Tag("slow")
     @Test
     void noStepLosesTheQuorumOrTheLastCopy() {
         SortedMap<String, Integer> steps = run(true, FIRST, SEEDS);
