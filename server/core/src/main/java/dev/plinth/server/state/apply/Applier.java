@@ -197,7 +197,7 @@ public final class Applier {
         if (!mayHoldResult) {
             waiters.releaseHeldResults();
         }
-        if (entry.saysQuotasAreOn() && alarms.quotaSwitch().isPresumed()) {
+        if (entry.quotasOnIndex() > 0 && alarms.quotaSwitch().isRefutedAt(entry.quotasOnIndex())) {
             writeRow(QuotaSwitch.ON);
         }
         boolean hadQuotas = !store.quotas().isEmpty();

@@ -45,7 +45,7 @@ public final class EntryReader {
     private int bodyLength;
     private @Nullable ByteString extensionChange;
     private @Nullable ClusterRow clusterRow;
-    private boolean saysQuotasAreOn;
+    private long quotasOnIndex;
 
     /**
      * Reads an entry.
@@ -60,7 +60,7 @@ public final class EntryReader {
         requestField = 0;
         extensionChange = null;
         clusterRow = null;
-        saysQuotasAreOn = false;
+        quotasOnIndex = 0;
         long legacyId = 0;
         CodedInputStream in = CodedInputStream.newInstance(array, offset, length);
         try {
@@ -79,7 +79,7 @@ public final class EntryReader {
                 } else if (number == ClusterRow.FIELD && delimited) {
                     clusterRow = ClusterRow.parse(in.readBytes());
                 } else if (number == EntryWriter.QUOTAS_ON_FIELD && !delimited) {
-                    saysQuotasAreOn = in.readBool();
+                    quotasOnIndex = in.readUInt64();
                 } else if (delimited) {
                     requestField = number;
                     bodyLength = in.readRawVarint32();
@@ -182,9 +182,9 @@ public final class EntryReader {
         return clusterRow;
     }
 
-    /** Whether the entry's proposer was enforcing prefix quotas. */
-    boolean saysQuotasAreOn() {
-        return saysQuotasAreOn;
+    /** The applied index of the entry's proposer if it was enforcing prefix quotas, or else 0. */
+    long quotasOnIndex() {
+        return quotasOnIndex;
     }
 
     /** The array that contains the entry. */

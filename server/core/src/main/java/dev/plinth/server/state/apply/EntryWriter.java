@@ -46,8 +46,8 @@ public final class EntryWriter {
     /** The number of the extra field that says that the proposer enforces prefix quotas. */
     static final int QUOTAS_ON_FIELD = ClusterRow.FIELD + 1;
 
-    /** The bytes that {@link #appendQuotasOn} adds. */
-    public static final int QUOTAS_ON_BYTES = WireFields.numberSize(QUOTAS_ON_FIELD, 1);
+    /** Enough for that field with an index of 35 bits. A higher one may cost a copy. */
+    private static final int QUOTAS_ON_BYTES = quotasOnLength(1L << 34);
 
     private EntryWriter() {}
 
@@ -120,12 +120,19 @@ public final class EntryWriter {
     /**
      * Adds a field that says that the proposer enforces prefix quotas; see {@link QuotaSwitch}.
      * etcd and Plinth up to 0.5.0 skip it. Returns the same array, unless the field does not fit.
+     *
+     * @param appliedIndex an index that the proposer had applied before it looked at its quotas
      */
-    public static byte[] appendQuotasOn(byte[] array, int entryLength) {
-        int length = entryLength + QUOTAS_ON_BYTES;
+    public static byte[] appendQuotasOn(byte[] array, int entryLength, long appliedIndex) {
+        int length = entryLength + quotasOnLength(appliedIndex);
         byte[] entry = length <= array.length ? array : Arrays.copyOf(array, length);
-        var _ = WireFields.putNumber(entry, entryLength, QUOTAS_ON_FIELD, 1);
+        var _ = WireFields.putNumber(entry, entryLength, QUOTAS_ON_FIELD, appliedIndex);
         return entry;
+    }
+
+    /** The bytes that {@link #appendQuotasOn} adds. */
+    public static int quotasOnLength(long appliedIndex) {
+        return WireFields.numberSize(QUOTAS_ON_FIELD, appliedIndex);
     }
 
     /** Builds a whole entry from message objects, with its fields in the order of their numbers. */

@@ -16,7 +16,9 @@ import org.jspecify.annotations.Nullable;
  * its database, or if it meets an etcd before it has the row. A wrong presumption matters only for
  * writes that race for the last room of a quota, because the member that receives a write checks it
  * before it proposes it. The next row ends the presumption. So does a write whose entry says that
- * its proposer enforces quotas, and this comes in time for the writes that race.
+ * its proposer enforces quotas, and this comes in time for the writes that race. But the proposer
+ * must have applied every row that this member may have skipped. If it lags, it may enforce quotas
+ * that are already off.
  *
  * <p>The apply loop applies the rows. Any thread may call the other methods.
  */
@@ -26,8 +28,11 @@ public final class QuotaSwitch {
     public static final ClusterRow ON = new ClusterRow(ROW, "on");
     public static final ClusterRow OFF = new ClusterRow(ROW, "off");
 
-    /** No entry has this value. A member writes it only into its own database. */
-    private static final ClusterRow PRESUMED_OFF = new ClusterRow(ROW, "presumed-off");
+    /**
+     * No entry has this value. A member writes it only into its own database, followed by the index
+     * of the last entry that may have been a skipped row.
+     */
+    private static final String PRESUMED_OFF = "presumed-off:";
 
     private static final long STILL_ENFORCED = Long.MAX_VALUE;
 
@@ -61,11 +66,18 @@ public final class QuotaSwitch {
             if (isKeyspace) {
                 backend.delete(SchemaBucket.CLUSTER, ROW.getBytes(UTF_8));
             } else {
-                PRESUMED_OFF.writeTo(backend);
+                // Enforced quotas cannot have gone off unseen: an etcd learns of that only from a
+                // snapshot, which has the row. But a tool of etcd may have rewritten the file.
+                boolean wasOn = ON.value().equals(ClusterRow.read(backend, ROW));
+                presumedOff(wasOn ? 0 : backend.consistentIndex()).writeTo(backend);
             }
         } finally {
             backend.endMaintenance();
         }
+    }
+
+    private static ClusterRow presumedOff(long lastSkippedIndex) {
+        return new ClusterRow(ROW, PRESUMED_OFF + lastSkippedIndex);
     }
 
     void recover(Backend backend) {
@@ -82,7 +94,7 @@ public final class QuotaSwitch {
 
     /** Presumes that the quotas are off, unless this member has a row. */
     public void presumeOffIfUnset() {
-        var _ = row.compareAndSet(null, PRESUMED_OFF);
+        var _ = row.compareAndSet(null, presumedOff(0));
     }
 
     /** Whether entries are executed although they exceed a quota. */
@@ -151,7 +163,17 @@ public final class QuotaSwitch {
 
     /** Whether the quotas are off on this member, but no entry has said so. */
     public boolean isPresumed() {
-        return PRESUMED_OFF.equals(row.get());
+        ClusterRow current = row.get();
+        return current != null && current.value().startsWith(PRESUMED_OFF);
+    }
+
+    /** Whether a proposer that enforced quotas at this applied index refutes a presumption. */
+    boolean isRefutedAt(long proposersIndex) {
+        ClusterRow current = row.get();
+        return current != null
+                && current.value().startsWith(PRESUMED_OFF)
+                && proposersIndex
+                        >= Long.parseLong(current.value().substring(PRESUMED_OFF.length()));
     }
 
     /**

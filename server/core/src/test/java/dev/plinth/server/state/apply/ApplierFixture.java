@@ -29,7 +29,8 @@ final class ApplierFixture implements ClusterState, AutoCloseable {
     final KeyValueStore store;
     boolean isAwaited;
 
-    private final Backend backend;
+    final Backend backend;
+    final AlarmStore alarms;
     final Applier applier;
 
     ApplierFixture(Path folder) {
@@ -53,11 +54,12 @@ final class ApplierFixture implements ClusterState, AutoCloseable {
                         backend,
                         new SimpleTokens(1, TestClock.STOPPED, random),
                         new Passwords(4, random, Runnable::run));
+        alarms = new AlarmStore(backend);
         applier =
                 new Applier(
                         new Applier.State(
                                 store,
-                                new AlarmStore(backend),
+                                alarms,
                                 new AuthApplier(auth, () -> true),
                                 this,
                                 new V2DataGuard("write-only", QuietLog.create()),
@@ -107,6 +109,7 @@ final class ApplierFixture implements ClusterState, AutoCloseable {
     @Override
     public void setRow(ClusterRow row) {
         clusterChanges.add("row " + row.name() + " " + row.value());
+        row.writeTo(backend);
     }
 
     @Override

@@ -223,8 +223,8 @@ public final class Admission {
 
     /** Turns the request into a log entry, charges that to the memory budget, and proposes it. */
     private void propose(KvCall call) throws RefusedException {
-        call.finishEntry(member.nextRequestId());
-        proposer.charge(call.entry(), call.entryLength());
+        int length = call.finishEntry(member.nextRequestId(), member.appliedIndex());
+        proposer.charge(call.entry(), length);
         call.recordProposalTime();
         call.permit().beginProposal(/* requestBytes= */ 0, /* keepsTurn= */ true);
         member.propose(call);

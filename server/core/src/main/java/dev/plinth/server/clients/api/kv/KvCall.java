@@ -458,18 +458,22 @@ public final class KvCall extends UnaryCall
     /**
      * Turns the request's array into the log entry, by appending the header with the request ID and
      * the user.
+     *
+     * @return the length that the entry would have in etcd, which counts against the limit
      */
-    void finishEntry(long id) {
+    int finishEntry(long id, long appliedIndex) {
         requestId = id;
-        entryLength = EntryWriter.length(offset + length, id, caller);
+        int lengthInEtcd = EntryWriter.length(offset + length, id, caller);
+        entryLength = lengthInEtcd;
         array = EntryWriter.appendHeader(array, offset + length, id, caller);
         if (admission.enforcesPrefixQuotas(this)) {
-            array = EntryWriter.appendQuotasOn(array, entryLength);
-            entryLength += EntryWriter.QUOTAS_ON_BYTES;
+            array = EntryWriter.appendQuotasOn(array, entryLength, appliedIndex);
+            entryLength += EntryWriter.quotasOnLength(appliedIndex);
         }
         // Drops the decoded request. Each young garbage collection would have to copy it while the
         // call waits for the log.
         message = null;
+        return lengthInEtcd;
     }
 
     @Override
