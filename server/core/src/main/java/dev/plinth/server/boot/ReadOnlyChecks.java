@@ -134,6 +134,30 @@ final class ReadOnlyChecks {
                 lostUrl);
     }
 
+    /**
+     * Checks that the database fits into the quota. Otherwise the first put at this member would
+     * raise NOSPACE, and all members would refuse puts.
+     *
+     * @param isTakeOver a take-over does not defragment at its start
+     */
+    void checkQuota(StoredMember stored, boolean isTakeOver) throws StartException {
+        long quota = config.storage().quotaBytes();
+        if (quota < 0 || stored.databaseBytes() < quota) {
+            return;
+        }
+        String problem =
+                "the database has %s bytes, and --quota-backend-bytes allows only %s"
+                        .formatted(stored.databaseBytes(), quota);
+        String remedy = "raise the quota, or compact and defragment first";
+        boolean mayShrink = !isTakeOver && config.storage().startDefragMegabytes() > 0;
+        // A learner raises no alarm, and a cluster that has one must still be able to upgrade.
+        if (stored.isLearner() || stored.hasAlarm() || mayShrink) {
+            log.warn(problem, "remedy", remedy);
+        } else {
+            throw new StartException(problem + ", so all members would refuse puts; " + remedy);
+        }
+    }
+
     private static void requireNoObstacle(String action, Path file) throws StartException {
         String obstacle = WriteAccess.obstacleForFile(file);
         if (obstacle != null) {

@@ -62,6 +62,9 @@ final class StartChecks implements TakeOver.Checks {
         checks.checkPorts(running == null ? Set.of() : running.ports());
         checks.checkRevocationLists();
         StoredMember stored = checks.checkFiles();
+        if (stored != null) {
+            checks.checkQuota(stored, isTakeOver);
+        }
         start.extensions().checkStrictly(stored, log);
         Served served;
         if (running == null) {

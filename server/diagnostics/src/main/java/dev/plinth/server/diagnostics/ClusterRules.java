@@ -79,7 +79,7 @@ final class ClusterRules {
                     "alarms",
                     SafeText.of(alarm) + " is raised, so writes are refused",
                     alarm.equals("NOSPACE")
-                            ? "See who takes the space with plinth ctl du. Delete or compact, run defrag --cluster, then alarm disarm (for a keyspace: keyspace update --quota, then keyspace disarm)."
+                            ? "See who takes the space with plinth ctl du. Delete or compact, run defrag --cluster, then alarm disarm (for a keyspace: keyspace update --quota, then keyspace disarm). If every member has room again, disarming is enough."
                             : "Compare the members with plinth ctl endpoint hashkv --cluster, and follow \"Members with different keys\" in docs/operate/troubleshooting.md (for a keyspace: keyspace repair, then keyspace disarm).");
         }
         evaluation.addOkIfNoFinding("alarms", "none", /* figure= */ 0);

@@ -219,11 +219,7 @@ final class StorageRules {
                     share >= 0.95 ? Severity.ERROR : Severity.WARNING,
                     "quota",
                     text,
-                    inUseBytes < 0.7 * databaseBytes
-                            ? "Only "
-                                    + Amounts.bytes(inUseBytes)
-                                    + " are in use: run plinth ctl defrag --cluster."
-                            : "See who takes the space with plinth ctl du. Delete or compact, then defragment; or raise --quota-backend-bytes (for a keyspace: ctl keyspace update --quota).");
+                    remedyForFullQuota());
         } else if (databaseBytes > 100 * MIB && inUseBytes < databaseBytes / 2) {
             evaluation.addFinding(
                     Severity.NOTE,
@@ -232,6 +228,20 @@ final class StorageRules {
                     "plinth ctl defrag --cluster returns the rest.");
         }
         evaluation.addOkIfNoFinding("quota", text, share);
+    }
+
+    private String remedyForFullQuota() {
+        // A voter's database stops growing at its quota, so this quota was probably lowered.
+        if (inUseBytes > 1.5 * quotaBytes) {
+            return "Its quota is only "
+                    + Amounts.bytes(quotaBytes)
+                    + ". Check --quota-backend-bytes, which counts bytes, and give all members the same (for a keyspace: ctl keyspace update --quota).";
+        }
+        return inUseBytes < 0.7 * databaseBytes && inUseBytes < quotaBytes
+                ? "Only "
+                        + Amounts.bytes(inUseBytes)
+                        + " are in use: run plinth ctl defrag --cluster."
+                : "See who takes the space with plinth ctl du. Delete or compact, then defragment; or raise --quota-backend-bytes (for a keyspace: ctl keyspace update --quota).";
     }
 
     private void checkCompaction() {

@@ -209,6 +209,19 @@ class RuleEvaluationTest {
     }
 
     @Test
+    void defragmentationIsNoRemedyForAQuotaBelowWhatIsInUse() {
+        List<Diagnosis> findings =
+                examine(
+                        Set.of(),
+                        "etcd_server_quota_backend_bytes 8192",
+                        "etcd_mvcc_db_total_size_in_bytes 106496",
+                        "etcd_mvcc_db_total_size_in_use_in_bytes 73728");
+        assertThat(findings.getFirst().remedy())
+                .contains("quota is only 8", "--quota-backend-bytes")
+                .doesNotContain("defrag");
+    }
+
+    @Test
     void keysThatFillTheMemoryAreFound() {
         String limit = "plinth_memory_stored_limit_bytes 1000";
         assertThat(

@@ -17,6 +17,10 @@ public final class FlagWarnings {
     private static final long REQUEST_BYTES_ADVISED = 10L << 20;
     private static final long QUOTA_BYTES_ADVISED = 32L << 30;
 
+    // Whoever sets less probably means megabytes or kilobytes.
+    private static final long REQUEST_BYTES_USUAL_MIN = 16L << 10;
+    private static final long QUOTA_BYTES_USUAL_MIN = 16L << 20;
+
     private static final String V2_DEPRECATED =
             "--v2-deprecation is deprecated and scheduled for removal in v3.8. The default value is"
                     + " enforced, ignoring user input.";
@@ -113,6 +117,24 @@ public final class FlagWarnings {
                     REQUEST_BYTES_ADVISED,
                     "remedy",
                     "store large values elsewhere, and their names here");
+        }
+        warnIfTiny(
+                "quota-backend-bytes", config.storage().quotaBytes(), QUOTA_BYTES_USUAL_MIN, log);
+        warnIfTiny(
+                "max-request-bytes",
+                config.requests().requestBytesMax(),
+                REQUEST_BYTES_USUAL_MIN,
+                log);
+    }
+
+    private static void warnIfTiny(String flag, long bytes, long usualMin, Log log) {
+        if (bytes >= 0 && bytes < usualMin) {
+            log.warn(
+                    "--" + flag + " is so small that ordinary writes may be refused",
+                    "bytes",
+                    bytes,
+                    "remedy",
+                    "give the value in bytes, not in kilobytes or megabytes");
         }
     }
 

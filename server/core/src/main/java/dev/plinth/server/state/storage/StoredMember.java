@@ -28,9 +28,15 @@ import org.jspecify.annotations.Nullable;
  *
  * @param members the members in the database, which may be a few seconds behind the log
  * @param historyId the backup's history ID in the database; null if there is none
+ * @param databaseBytes the size that counts against the quota
+ * @param hasAlarm whether the database has an alarm, under which the cluster refuses puts
  */
 public record StoredMember(
-        WalMetadata identity, List<ClusterMember> members, @Nullable HistoryId historyId) {
+        WalMetadata identity,
+        List<ClusterMember> members,
+        @Nullable HistoryId historyId,
+        long databaseBytes,
+        boolean hasAlarm) {
     /**
      * Reads the files of a member that has a log, and checks that this program may use them.
      *
@@ -56,13 +62,15 @@ public record StoredMember(
                 dir.snap(),
                 mark.index(),
                 entries);
-        var buckets =
+        var database =
                 UnlockedDatabase.read(
                         disk,
                         dir.database(),
                         SchemaBucket.MEMBERS,
                         SchemaBucket.CLUSTER,
-                        SchemaBucket.META);
+                        SchemaBucket.META,
+                        SchemaBucket.ALARM);
+        var buckets = database.rows();
         LogChecks.requireSupportedVersion(
                 text(buckets.getOrDefault(SchemaBucket.CLUSTER, Map.of()), "clusterVersion"),
                 text(
@@ -76,7 +84,9 @@ public record StoredMember(
                     buckets.getOrDefault(SchemaBucket.MEMBERS, Map.of()).values().stream()
                             .map(json -> MemberJson.read(json).member())
                             .toList(),
-                    HistoryId.read(buckets.getOrDefault(SchemaBucket.CLUSTER, Map.of())));
+                    HistoryId.read(buckets.getOrDefault(SchemaBucket.CLUSTER, Map.of())),
+                    database.sizeBytes(),
+                    !buckets.getOrDefault(SchemaBucket.ALARM, Map.of()).isEmpty());
         } catch (IllegalArgumentException e) {
             throw new IOException(dir.database() + ": " + e.getMessage(), e);
         }
@@ -93,6 +103,11 @@ public record StoredMember(
                 .filter(each -> each.id() == identity.memberId())
                 .flatMap(each -> each.peerUrls().stream())
                 .toList();
+    }
+
+    public boolean isLearner() {
+        return members.stream()
+                .anyMatch(each -> each.id() == identity.memberId() && each.isLearner());
     }
 
     public List<ClusterMember> others() {

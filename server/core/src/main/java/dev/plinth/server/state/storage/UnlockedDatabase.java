@@ -30,9 +30,13 @@ final class UnlockedDatabase {
 
     private UnlockedDatabase() {}
 
-    /** Returns the rows of each bucket by their keys, which are text. A missing bucket has none. */
-    static Map<SchemaBucket, Map<String, byte[]>> read(
-            Disk disk, Path file, SchemaBucket... buckets) throws IOException {
+    /**
+     * @param rows the rows of each bucket by their keys, which are text. A missing bucket has none
+     * @param sizeBytes the size that counts against the quota. The file can be larger
+     */
+    record Content(Map<SchemaBucket, Map<String, byte[]>> rows, long sizeBytes) {}
+
+    static Content read(Disk disk, Path file, SchemaBucket... buckets) throws IOException {
         RuntimeException failure = null;
         for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
             try (RawPages pages = RawPages.open(disk, file)) {
@@ -45,7 +49,7 @@ final class UnlockedDatabase {
                     rows.put(bucket, header == null ? Map.of() : rowsOf(pages, header));
                 }
                 if (newestMeta(pages).txid() == meta.txid()) {
-                    return rows;
+                    return new Content(rows, meta.highWaterMark() * meta.pageSize());
                 }
             } catch (RuntimeException e) {
                 failure = e;

@@ -126,6 +126,18 @@ class FlagWarningsTest {
     }
 
     @Test
+    void warnsOfSizesThatWereProbablyNotMeantAsBytes() throws Exception {
+        FlagTable table = FlagTable.standard();
+
+        assertThat(told(ConfigFile.read("quota-backend-bytes: 8192\nmax-request-bytes: 10", table)))
+                .contains("--quota-backend-bytes is so small", "--max-request-bytes is so small");
+        for (String quota : List.of("0", "-1", "16777216")) {
+            assertThat(told(ConfigFile.read("quota-backend-bytes: " + quota, table)))
+                    .doesNotContain("so small");
+        }
+    }
+
+    @Test
     void namesTheFlagsThatAFileReplaces() throws Exception {
         List<String> line = List.of("--config-file=f", "--take-over", "--check", "--warm-up=false");
         CapturedLog log = new CapturedLog();

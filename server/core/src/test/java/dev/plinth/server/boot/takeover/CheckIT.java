@@ -1,6 +1,7 @@
 package dev.plinth.server.boot.takeover;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.plinth.server.harness.ClusterNode;
@@ -138,6 +139,30 @@ class CheckIT {
                 assertThat(run.stderr()).contains("ignoring --name,");
             }
             assertThat(node.revision()).isOne();
+        }
+    }
+
+    @Test
+    void quotaBelowTheDatabaseIsRefusedUnlessPutsAreRefusedAlready() {
+        String quota = "--quota-backend-bytes=8192";
+        try (ClusterNode node = ClusterNode.plinth("m", dir)) {
+            String cluster = ClusterNode.cluster(List.of(node));
+            node.start(cluster, "new", List.of()).process().awaitReady();
+
+            assertFails(check(node, quota), "--quota-backend-bytes allows only 8192");
+            assertFails(check(node, quota, "--check=false", "--take-over"), "allows only 8192");
+            node.putPatiently(ByteString.copyFromUtf8("key"), ByteString.EMPTY);
+            assertThat(check(node, "--quota-backend-bytes=-1").stdout()).contains(PASSED);
+
+            node.process().stop();
+            node.start(cluster, "new", List.of(quota)).process().awaitReady();
+            assertThatThrownBy(() ->
+                            node.putPatiently(ByteString.copyFromUtf8("key"), ByteString.EMPTY))
+                    .hasMessageContaining("database space exceeded");
+            node.process().awaitLine("\"alarm raised\"");
+            // This commits the alarm to the database.
+            node.process().stop();
+            assertThat(check(node, quota).succeeded().stderr()).contains("allows only 8192");
         }
     }
 

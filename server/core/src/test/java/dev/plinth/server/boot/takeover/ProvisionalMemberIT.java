@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ProvisionalMemberIT {
     private static final ByteString KEY = ByteString.copyFromUtf8("key");
     private static final String[] LASTING_FLAGS = {
-        "--compat-version=3.7", "--auto-compaction-retention=10ms", "--quota-backend-bytes=1"
+        "--compat-version=3.7", "--auto-compaction-retention=10ms", "--quota-backend-bytes=1000000"
     };
 
     @TempDir Path dir;
@@ -37,7 +37,11 @@ class ProvisionalMemberIT {
     }
 
     private static void assertPutExceedsQuota(ClusterNode node) {
-        var put = PutRequest.newBuilder().setKey(KEY).build();
+        var put =
+                PutRequest.newBuilder()
+                        .setKey(KEY)
+                        .setValue(ByteString.copyFrom(new byte[1_000_000]))
+                        .build();
         assertThatThrownBy(() -> node.keys().withWaitForReady().put(put))
                 .hasMessageContaining("database space exceeded");
     }

@@ -331,12 +331,14 @@ public final class FaultRunner {
         } catch (IOException e) {
             long end = clock.getAsLong();
             boolean isSlow = TakeOverRefusals.wasTooSlow(victim::hasLogged);
+            boolean isFull = TakeOverRefusals.namesFullQuota(victim::hasLogged);
             String cause =
                     TakeOverRefusals.findCause(
                                     victim.name(), victim::hasLogged, begin, end, faultLog.all())
                             .map(each -> each.kind().cliName())
                             .or(() ->
                                     Optional.of("the overload").filter(_ -> isSlow && isOverloaded))
+                            .or(() -> Optional.of("its full quota").filter(_ -> isFull))
                             .orElseThrow(() -> e);
             String outcome = isSlow ? " was too slow for" : " refused";
             report(end, victim + outcome + " its take-over because of " + cause);

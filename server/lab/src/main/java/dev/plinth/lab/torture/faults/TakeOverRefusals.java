@@ -1,5 +1,6 @@
 package dev.plinth.lab.torture.faults;
 
+import dev.plinth.lab.torture.cluster.AutomationSettings;
 import dev.plinth.lab.torture.faults.FaultLog.Disturbance;
 import java.time.Duration;
 import java.util.List;
@@ -45,6 +46,15 @@ public final class TakeOverRefusals {
                                 || ((namesPeers || isSlow) && hitsPeer(fault, member, begin))
                                 || (isSlow && slowsLinks(fault, begin)))
                 .findFirst();
+    }
+
+    /**
+     * Whether the member has refused because its database has outgrown the autopilot's small quota.
+     * The traffic alone can cause that.
+     */
+    public static boolean namesFullQuota(Predicate<String> hasLogged) {
+        return hasLogged.test("take-over: refused")
+                && hasLogged.test("allows only " + AutomationSettings.QUOTA_BYTES + ", so");
     }
 
     /** Whether the old process did not stop in time, or the new one did not serve in time. */

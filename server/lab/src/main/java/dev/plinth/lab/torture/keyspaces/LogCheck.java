@@ -57,15 +57,16 @@ record LogCheck(Instant start, List<Disturbance> disturbances) {
                 .noneMatch(each -> HARMFUL.contains(each.kind()) || isRightRefusal(each, line));
     }
 
-    /** Whether the fault is a take-over, and the line refuses it because of another fault. */
+    /** Whether the fault is a take-over, and the line refuses it for a good reason. */
     private boolean isRightRefusal(Disturbance fault, String line) {
         return fault.kind().takesOver()
-                && TakeOverRefusals.findCause(
-                                fault.member(),
-                                line::contains,
-                                fault.begin(),
-                                fault.end(),
-                                disturbances)
-                        .isPresent();
+                && (TakeOverRefusals.namesFullQuota(line::contains)
+                        || TakeOverRefusals.findCause(
+                                        fault.member(),
+                                        line::contains,
+                                        fault.begin(),
+                                        fault.end(),
+                                        disturbances)
+                                .isPresent());
     }
 }

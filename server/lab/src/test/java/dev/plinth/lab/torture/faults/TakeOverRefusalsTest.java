@@ -65,6 +65,13 @@ final class TakeOverRefusalsTest {
     }
 
     @Test
+    void onlyTheSmallQuotaMayBeFull() {
+        String line = "take-over: refused --quota-backend-bytes allows only %d, so all members";
+        assertThat(TakeOverRefusals.namesFullQuota(line.formatted(16 << 20)::contains)).isTrue();
+        assertThat(TakeOverRefusals.namesFullQuota(line.formatted(2L << 30)::contains)).isFalse();
+    }
+
+    @Test
     void aLaterFaultExplainsNothing() {
         Disturbance kill = new Disturbance("m2", "kill", Fault.Kind.KILL, 3, 4, 4);
         assertThat(TakeOverRefusals.findCause("m1", PEERS::contains, 1, 2, List.of(kill)))
