@@ -1,5 +1,6 @@
 package dev.plinth.cli;
 
+import dev.plinth.text.EditDistance;
 import dev.plinth.text.FileErrors;
 import dev.plinth.text.Secrets;
 import java.nio.file.InvalidPathException;

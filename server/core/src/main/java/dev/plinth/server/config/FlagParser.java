@@ -1,6 +1,8 @@
 package dev.plinth.server.config;
 
+import dev.plinth.text.EditDistance;
 import java.util.List;
+import java.util.Locale;
 
 /**
  * Parses a command line like Go's flag package. Flags have one or two dashes. Their value follows
@@ -16,6 +18,8 @@ public final class FlagParser {
      * @param isHelpAsked whether it contains {@code -h} or {@code --help}
      */
     public record Result(FlagValues values, List<String> rest, boolean isHelpAsked) {}
+
+    private static final int SUGGESTION_DISTANCE_MAX = 2;
 
     private final FlagTable table;
 
@@ -52,7 +56,8 @@ public final class FlagParser {
                 if (name.equals("help") || name.equals("h")) {
                     return new Result(values, List.of(), /* isHelpAsked= */ true);
                 }
-                throw new FlagException("flag provided but not defined: -" + name);
+                throw new FlagException(
+                        "flag provided but not defined: -" + name + suggestion(name));
             }
             if (equals >= 0) {
                 set(values, flag, body.substring(equals + 1));
@@ -68,6 +73,21 @@ public final class FlagParser {
                 values,
                 List.copyOf(arguments.subList(at, arguments.size())),
                 /* isHelpAsked= */ false);
+    }
+
+    /** A further line with the most similar flag, or nothing. The first line stays etcd's. */
+    private String suggestion(String typed) {
+        String spelling = typed.replace('_', '-').toLowerCase(Locale.ROOT);
+        String line = "";
+        int distanceMin = SUGGESTION_DISTANCE_MAX + 1;
+        for (GoFlag flag : table.all()) {
+            int distance = EditDistance.between(spelling, flag.name());
+            if (distance < distanceMin && flag.group() != GoFlag.Group.HIDDEN) {
+                distanceMin = distance;
+                line = "\nDid you mean --" + flag.name() + "?";
+            }
+        }
+        return line;
     }
 
     private static void set(FlagValues values, GoFlag flag, String text) throws FlagException {

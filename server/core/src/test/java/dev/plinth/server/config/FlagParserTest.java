@@ -47,6 +47,14 @@ class FlagParserTest {
     }
 
     @Test
+    void misspeltFlagGetsASuggestionBelowEtcdsMessage() {
+        assertThatThrownBy(() -> values("--quota-backend-byte=1"))
+                .hasMessage(
+                        "flag provided but not defined: -quota-backend-byte\nDid you mean --quota-backend-bytes?");
+        assertThatThrownBy(() -> values("--DATA_DIR=d")).hasMessageEndingWith("mean --data-dir?");
+    }
+
+    @Test
     void lastValueWins() throws FlagException {
         assertThat(values("--name=a", "--name=b").text("name")).isEqualTo("b");
     }

@@ -1,6 +1,6 @@
-package dev.plinth.cli;
+package dev.plinth.text;
 
-/** Measures how similar two words are, to suggest a command after a typing error. */
+/** Measures how similar two words are, to suggest a command or a flag after a typing error. */
 public final class EditDistance {
     private EditDistance() {}
 
