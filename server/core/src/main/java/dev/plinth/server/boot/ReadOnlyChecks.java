@@ -149,9 +149,12 @@ final class ReadOnlyChecks {
                 "the database has %s bytes, and --quota-backend-bytes allows only %s"
                         .formatted(stored.databaseBytes(), quota);
         String remedy = "raise the quota, or compact and defragment first";
-        boolean mayShrink = !isTakeOver && config.storage().startDefragMegabytes() > 0;
-        // A learner raises no alarm, and a cluster that has one must still be able to upgrade.
-        if (stored.isLearner() || stored.hasAlarm() || mayShrink) {
+        long defragMegabytes = isTakeOver ? 0 : config.storage().startDefragMegabytes();
+        boolean mayShrink = defragMegabytes > 0 && defragMegabytes <= stored.databaseBytes() >> 20;
+        // A full cluster must still be able to upgrade. But a database exceeds its quota only by
+        // the last writes, so a much smaller quota is a new mistake.
+        boolean isFullAlready = stored.hasAlarm() && stored.databaseBytes() / 2 < quota;
+        if (stored.isLearner() || isFullAlready || mayShrink) {
             log.warn(problem, "remedy", remedy);
         } else {
             throw new StartException(problem + ", so all members would refuse puts; " + remedy);

@@ -19,7 +19,7 @@ public final class FlagParser {
      */
     public record Result(FlagValues values, List<String> rest, boolean isHelpAsked) {}
 
-    private static final int SUGGESTION_DISTANCE_MAX = 2;
+    private static final int LONG_NAME_LETTERS = 16;
 
     private final FlagTable table;
 
@@ -79,7 +79,8 @@ public final class FlagParser {
     private String suggestion(String typed) {
         String spelling = typed.replace('_', '-').toLowerCase(Locale.ROOT);
         String line = "";
-        int distanceMin = SUGGESTION_DISTANCE_MAX + 1;
+        // Short names that differ in two letters are often different flags.
+        int distanceMin = (typed.length() < LONG_NAME_LETTERS ? 1 : 2) + 1;
         for (GoFlag flag : table.all()) {
             int distance = EditDistance.between(spelling, flag.name());
             if (distance < distanceMin && flag.group() != GoFlag.Group.HIDDEN) {

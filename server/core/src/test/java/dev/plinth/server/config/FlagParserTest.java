@@ -52,6 +52,7 @@ class FlagParserTest {
                 .hasMessage(
                         "flag provided but not defined: -quota-backend-byte\nDid you mean --quota-backend-bytes?");
         assertThatThrownBy(() -> values("--DATA_DIR=d")).hasMessageEndingWith("mean --data-dir?");
+        assertThatThrownBy(() -> values("--peer-ca-file=c")).hasMessageNotContaining("mean");
     }
 
     @Test

@@ -143,26 +143,32 @@ class CheckIT {
     }
 
     @Test
-    void quotaBelowTheDatabaseIsRefusedUnlessPutsAreRefusedAlready() {
-        String quota = "--quota-backend-bytes=8192";
+    void quotaBelowTheDatabaseIsRefusedUnlessTheClusterIsFullAlready() {
+        String tiny = "--quota-backend-bytes=8192";
+        String full = "--quota-backend-bytes=1000000";
+        String defragAbove = "--bootstrap-defrag-threshold-megabytes=";
+        ByteString key = ByteString.copyFromUtf8("key");
         try (ClusterNode node = ClusterNode.plinth("m", dir)) {
             String cluster = ClusterNode.cluster(List.of(node));
             node.start(cluster, "new", List.of()).process().awaitReady();
+            assertFails(check(node, tiny, "--check=false", "--take-over"), "allows only 8192");
+            node.putPatiently(key, ByteString.copyFrom(new byte[1_200_000]));
+            node.process().stop();
 
-            assertFails(check(node, quota), "--quota-backend-bytes allows only 8192");
-            assertFails(check(node, quota, "--check=false", "--take-over"), "allows only 8192");
-            node.putPatiently(ByteString.copyFromUtf8("key"), ByteString.EMPTY);
+            assertFails(check(node, full), "--quota-backend-bytes allows only 1000000");
+            assertFails(check(node, full, defragAbove + 100), "allows only");
+            assertThat(check(node, full, defragAbove + 1).succeeded().stderr())
+                    .contains("allows only");
             assertThat(check(node, "--quota-backend-bytes=-1").stdout()).contains(PASSED);
 
-            node.process().stop();
-            node.start(cluster, "new", List.of(quota)).process().awaitReady();
-            assertThatThrownBy(() ->
-                            node.putPatiently(ByteString.copyFromUtf8("key"), ByteString.EMPTY))
+            node.start(cluster, "new", List.of(full)).process().awaitReady();
+            assertThatThrownBy(() -> node.putPatiently(key, key))
                     .hasMessageContaining("database space exceeded");
             node.process().awaitLine("\"alarm raised\"");
             // This commits the alarm to the database.
             node.process().stop();
-            assertThat(check(node, quota).succeeded().stderr()).contains("allows only 8192");
+            assertThat(check(node, full).succeeded().stderr()).contains("allows only");
+            assertFails(check(node, tiny), "allows only 8192");
         }
     }
 
