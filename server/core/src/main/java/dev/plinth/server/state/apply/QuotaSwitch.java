@@ -68,8 +68,7 @@ public final class QuotaSwitch {
             } else {
                 // Enforced quotas cannot have gone off unseen: an etcd learns of that only from a
                 // snapshot, which has the row. So the row "on" most likely means that a tool of
-                // etcd
-                // has only rewritten the file.
+                // etcd has only rewritten the file.
                 boolean wasOn = ON.value().equals(ClusterRow.read(backend, ROW));
                 presumedOff(wasOn ? 0 : backend.consistentIndex()).writeTo(backend);
             }
