@@ -493,11 +493,12 @@ class CallsTest {
     }
 
     @Test
-    void callsThatWaitForTheConnectionAreSentInOrder() throws InterruptedException {
+    void callsThatWaitForTheConnectionAreSentInOrder() throws Exception {
         BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
         try (FakeServer server = new FakeServer();
+                LateRelay relay = new LateRelay();
                 PlinthClient client =
-                        PlinthClient.builder(server.endpoint()).executor(tasks::add).build()) {
+                        PlinthClient.builder(relay.endpoint()).executor(tasks::add).build()) {
             List<String> made = new ArrayList<>();
             List<CompletableFuture<PutResult>> puts = new ArrayList<>();
             for (int i = 0; i < 10; i++) {
@@ -505,6 +506,8 @@ class CallsTest {
                 Kv kv = client.with(CallOptions.DEFAULT.withMetadata("token", made.getLast())).kv();
                 puts.add(kv.async().put(KEY, VALUE));
             }
+            // A call that is made once the connection is ready may overtake those that have waited.
+            relay.connectTo(server.port());
             // An executor may run its tasks in any order, so the calls must not need it to start.
             assertThat(server.arrived.tryAcquire(made.size(), 20, TimeUnit.SECONDS)).isTrue();
             assertThat(puts).noneMatch(CompletableFuture::isDone);

@@ -116,7 +116,11 @@ final class FakeServer implements AutoCloseable {
     }
 
     String endpoint() {
-        return "127.0.0.1:" + server.getPort();
+        return "127.0.0.1:" + port();
+    }
+
+    int port() {
+        return server.getPort();
     }
 
     /** Closes all connections, and accepts no new ones. */
