@@ -11,6 +11,7 @@ import dev.plinth.pagestore.options.Durability;
 import dev.plinth.pagestore.options.Options;
 import dev.plinth.walio.io.sim.PowerLossException;
 import dev.plinth.walio.io.sim.SimulatedDisk;
+import dev.plinth.walio.peers.Sizes;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -25,7 +26,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * its seed and a small workload.
  */
 class CrashTest {
-    private static final int CRASHES = Integer.getInteger("plinth.crashes", 1_500);
+    private static final int CRASHES = Integer.getInteger("plinth.crashes", Sizes.of(600, 1_500));
     private static final long FIRST_SEED = Long.getLong("plinth.seed", 1);
     private static final Path DIRECTORY = Path.of("/data");
     private static final Path PATH = DIRECTORY.resolve("db");

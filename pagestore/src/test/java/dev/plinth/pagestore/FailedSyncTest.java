@@ -13,6 +13,7 @@ import dev.plinth.walio.io.Errno;
 import dev.plinth.walio.io.sim.CallKind;
 import dev.plinth.walio.io.sim.PowerLossException;
 import dev.plinth.walio.io.sim.SimulatedDisk;
+import dev.plinth.walio.peers.Sizes;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -26,7 +27,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * and contain everything that was durable. {@code -Dplinth.crashes} sets the number of runs.
  */
 class FailedSyncTest {
-    private static final int RUNS = Integer.getInteger("plinth.crashes", 400) / 2;
+    private static final int RUNS = Integer.getInteger("plinth.crashes", Sizes.of(160, 400)) / 2;
     private static final Path DIRECTORY = Path.of("/data");
     private static final Path PATH = DIRECTORY.resolve("db");
 

@@ -3,6 +3,7 @@ package dev.plinth.walio;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 
+import dev.plinth.walio.peers.Sizes;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -15,7 +16,7 @@ import org.junit.jupiter.api.Test;
  * -Dtest.args=-Dplinth.crashes=300000}.
  */
 class CrashTest {
-    private static final int CRASHES_DEFAULT = 1_000;
+    private static final int CRASHES_DEFAULT = Sizes.of(600, 1_000);
 
     @Test
     void acknowledgedRecordsSurviveAndNoneIsPartial() {

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -47,6 +48,7 @@ class ServerSimulationTest {
 
     /** In the first seeds, no member leaves its entries to the log's files. */
     @Test
+    @Tag("slow")
     void membersWithShortLogsInstallSnapshots() {
         int snapshots = 0;
         for (long seed : new long[] {36, 40}) {
@@ -58,6 +60,7 @@ class ServerSimulationTest {
     }
 
     @Test
+    @Tag("slow")
     void membersWhoseLogsShrinkLoseNothing() {
         for (int i = 0; i < Integer.getInteger("plinth.server.sim.elastic.seeds", 2); i++) {
             SimulationOptions options = SimulationOptions.draw(405 + 5L * i);
@@ -67,6 +70,7 @@ class ServerSimulationTest {
     }
 
     @Test
+    @Tag("slow")
     void theSameSeedGivesTheSameRun() {
         assertThat(run(FIRST)).isEqualTo(run(FIRST));
     }

@@ -15,6 +15,7 @@ import java.util.Objects;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -41,6 +42,7 @@ final class AdmissionSimulationTest {
     }
 
     @Test
+    @Tag("slow")
     void politeClientIsServedAndAllAccountsEndAtZero() {
         Consumer<String> trace =
                 Boolean.getBoolean(PROPERTY + "trace") ? System.out::println : null;
@@ -72,6 +74,7 @@ final class AdmissionSimulationTest {
     }
 
     @Test
+    @Tag("slow")
     void seedThatReachesTheLimitsRunsTheSameWayTwice() {
         for (long seed = 1; seed <= BUG_SEEDS; seed++) {
             Totals first = new AdmissionSimulation(seed, null).run();
