@@ -64,6 +64,8 @@ class WrongReloadIT {
     private final Map<Path, byte[]> goodFiles = new LinkedHashMap<>();
     private final ScheduledExecutorService renewals = Executors.newSingleThreadScheduledExecutor();
     private long lease;
+    private volatile long renewedNanos;
+
     private BigInteger clientSerial = BigInteger.ZERO;
 
     @AfterEach
@@ -237,6 +239,7 @@ class WrongReloadIT {
                         .withWaitForReady()
                         .leaseGrant(LeaseGrantRequest.newBuilder().setTTL(LEASE_SECONDS).build())
                         .getID();
+        renewedNanos = System.nanoTime();
         var _ = renewals.scheduleWithFixedDelay(() -> renew(node), 0, 500, TimeUnit.MILLISECONDS);
         return node;
     }
@@ -292,8 +295,9 @@ class WrongReloadIT {
                 LeaseGrpc.newBlockingV2Stub(node.channel()).withWaitForReady().leaseKeepAlive();
         try {
             var request = LeaseKeepAliveRequest.newBuilder().setID(lease).build();
-            if (stream.write(request)) {
-                var _ = stream.read();
+            var response = stream.write(request) ? stream.read() : null;
+            if (response != null && response.getTTL() > 0) {
+                renewedNanos = System.nanoTime();
             }
         } catch (StatusException _) {
             // The take-over has ended the stream. The next renewal opens a new one.
@@ -323,7 +327,11 @@ class WrongReloadIT {
         writer.awaitMore(5, LIMIT, "after " + after);
         var request = LeaseTimeToLiveRequest.newBuilder().setID(lease).build();
         assertThat(LeaseGrpc.newBlockingStub(node.channel()).leaseTimeToLive(request).getTTL())
-                .as("the lease after %s", after)
+                .as(
+                        "the lease of %d s after %s, last renewed %d ms ago",
+                        LEASE_SECONDS,
+                        after,
+                        TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - renewedNanos))
                 .isNotNegative();
     }
 }
